@@ -197,6 +197,8 @@ def recipes(zk):
     mine, theirs = zk.Lock("/k/lock", "mine"), other.Lock("/k/lock", "theirs")
     assert mine.acquire(timeout=10)
     assert not theirs.acquire(blocking=False)
+    # The other client has deleted its node, perhaps through another server.
+    zk.sync("/k/lock")
     assert mine.contenders() == ["mine"]
     got = threading.Event()
     waiter = threading.Thread(target=lambda: theirs.acquire(timeout=20) and got.set())
