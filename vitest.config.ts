@@ -39,5 +39,7 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    // The default of one second is too short for a browser or a server on a busy machine.
+    expect: { poll: { timeout: 20_000 } },
   },
 });

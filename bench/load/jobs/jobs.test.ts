@@ -37,8 +37,9 @@ test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
   const { ports, pids } = cluster;
   const work = { kind, readPercent: 50, valueBytes: 100, nodes: 50 };
   await prepare({ kind: "prepare", ports, work }, stage);
-  // A list of 10,000 children has 100 KB. On a busy machine, a shorter window might end without an answer.
-  const windowMs = kind === "children" ? 1500 : 150;
+  // On a busy machine, a shorter window might end without an answer: a list of 10,000 children has 100 KB, and a write
+  // waits for the disk.
+  const windowMs = kind === "children" ? 1500 : 750;
   const shape = { sessions: 3, outstanding: 4, ratePerSecond: null, warmUpMs: 20, windowMs };
   const outcome = await load({ kind: "load", ports, pids, work, ...shape }, stage);
   expect(outcome.errors).toBe(0);

@@ -106,9 +106,9 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     await expect
       .poll(() => body.textContent())
       .toMatch(/server 3: peer {"leading":"broadcast"}|server 3: peer {"following"/);
-    const told = (await body.textContent()) ?? "";
-    for (const id of IDS) expect(told).toContain(`server ${id}: election`);
-    expect(told).toMatch(/server \d: learner\.\d+ "streaming"/);
+    // Each server sends its charts through its own connection.
+    for (const id of IDS) await expect.poll(() => body.textContent()).toContain(`server ${id}: election`);
+    await expect.poll(() => body.textContent()).toMatch(/server \d: learner\.\d+ "streaming"/);
     const others = servers.splice(0, 1);
     others[0]?.stop();
     await others[0]?.ended;
