@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { startEnsemble } from "../support/ensemble.ts";
 import { cShell, unless } from "../support/installed.ts";
 import { Conversation } from "../support/interactive-program.ts";
+import { until } from "../support/until.ts";
 import { KINDS } from "./kinds.ts";
 
 const CONNECTED = /SESSION_EVENT state = CONNECTED_STATE/;
@@ -75,6 +76,8 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
       await zk.say("get /c/eph", /\/c\/eph: rc = 0\n/);
       await zk.say("set /c again", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
 
+      // Otherwise this shell would reconnect and take its session back.
+      zk.signal("SIGSTOP");
       // Another process continues the session with its id and password, and owns its ephemeral nodes.
       await using heir = shell(ensemble.addresses, file);
       await heir.hears(CONNECTED);
@@ -96,7 +99,12 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
       await watches(zk);
       await leader.kill();
       await ensemble.leader();
-      await zk.say("get /c/eph", /\/c\/eph: rc = 0\n/);
+      // While the shell looks for a server, requests fail with ConnectionLoss (-4).
+      const code = await until("an answer of a server", async () => {
+        const [, rc] = await zk.say("get /c/eph", /\/c\/eph: rc = (-?\d+)\n/);
+        return rc !== "-4" && rc;
+      });
+      expect(code).toBe("0");
     },
   );
 });

@@ -65,7 +65,7 @@ export class Conversation implements AsyncDisposable {
     }
   }
 
-  signal(name: "SIGINT" | "SIGTERM" | "SIGKILL"): void {
+  signal(name: "SIGINT" | "SIGTERM" | "SIGKILL" | "SIGSTOP"): void {
     this.#child.kill(name);
   }
 
