@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../support/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../support/installed.ts";
 import { Conversation } from "../support/interactive-program.ts";
+import { until } from "../support/until.ts";
 import { apacheShell } from "./apache-shell.ts";
 import { KINDS } from "./kinds.ts";
 
@@ -25,7 +26,8 @@ async function session(ensemble: Ensemble): Promise<void> {
 async function readOnly(ensemble: Ensemble): Promise<void> {
   await (await ensemble.leader()).kill();
   const [alone] = ensemble.running;
-  expect(await alone!.serves()).toBe("read-only");
+  // It is a follower until it notices the end of its leader.
+  await until("the read-only mode", async () => (await alone!.mode()) === "read-only", { timeoutMs: 30_000 });
   expect(await alone!.ask("isro")).toBe("ro");
   const { addresses } = ensemble;
   await using kazoo = new Conversation(kazooPython!, [READ_ONLY, addresses], { timeoutMs: 40_000 });

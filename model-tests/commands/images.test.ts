@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../support/checkout.ts";
+import { askFourLetterWord } from "../support/four-letter-word.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
@@ -78,6 +79,8 @@ test("the official image: variables, entry point, zkServer.sh status", { timeout
     `echo ruok | timeout 2 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${port}; cat >&3; cat <&3' | grep imok`,
     log,
   );
+  // `ruok` is answered before the server has read its data.
+  await expect.poll(() => askFourLetterWord(port!, "srvr")).toContain("Mode: ");
   const status = await execa(join(root, "usr/local/bin/zkServer.sh"), ["status"], { env: { ...BUILT, ...env } });
   expect(status.stdout).toBe(
     `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\nMode: standalone`,
@@ -105,7 +108,9 @@ test("Bitnami's chart: its entry point, its health check", { timeout: 60_000 }, 
   const { log } = run({ root, env }, [join(root, "entrypoint.sh"), join(root, "run.sh")]);
   const check = join(root, "opt/bitnami/scripts/zookeeper/healthcheck.sh");
   await healthy(`ZOO_HC_TIMEOUT=3 ${check}`, log, env);
-  expect(await (await fetch(`http://127.0.0.1:${admin}/readyz`)).text()).toMatch(/^ok: in state standalone/);
+  // The health check succeeds before the server has read its data.
+  const readiness = async () => (await fetch(`http://127.0.0.1:${admin}/readyz`)).text();
+  await expect.poll(readiness).toMatch(/^ok: in state standalone/);
   const locked = await execa(join(root, "entrypoint.sh"), ["true"], {
     reject: false,
     env: { ...env, ALLOW_ANONYMOUS_LOGIN: "" },

@@ -5,7 +5,7 @@ import { zoetrope } from "../support/command.ts";
 import { type Ensemble, type EnsembleOptions, startEnsemble } from "../support/ensemble.ts";
 import { apacheClassPath } from "../support/installed.ts";
 import { freePorts } from "../support/ports.ts";
-import { sleep } from "../support/until.ts";
+import { until } from "../support/until.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
 /** An ensemble whose AdminServers are open. `admin`: their addresses. */
@@ -39,8 +39,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: `Server ${successor} leads.` });
     expect((await ensemble.leader()).id).toBe(successor);
     const written = writers.map(({ acknowledged }) => acknowledged.size);
-    await sleep(300);
-    for (const [i, { acknowledged }] of writers.entries()) expect(acknowledged.size).toBeGreaterThan(written[i]!);
+    await until("every client to write", () => writers.every(({ acknowledged }, i) => acknowledged.size > written[i]!));
   }
   const [, second = "", third = ""] = admin.split(",");
   const nobody = `127.0.0.1:${(await freePorts(1))[0]}`;

@@ -39,7 +39,8 @@ test.skipIf(!isInstalled)(
         }
         server.kind = kind;
         server.start();
-        await server.serves();
+        // After a change of the leader, another server may be the last to serve.
+        await ensemble.serves();
       }
       const { exitCode, output } = await check();
       expect(output).toContain("Nothing is left to replace.");

@@ -51,9 +51,12 @@ test.each(["zoetrope", "apache"] as const)(
     expect(String((await zk.getData("/a")).data)).toBe("1");
     expect(lost).toBe(0);
 
+    // Server 2 wins the next election only if it is not behind server 1.
+    await clientOf(ensemble.server(2).clientPort).sync("/a");
     // Server 2 finds the other voter at its new address.
     await ensemble.server(3).kill();
     await until("a new leader", async () => (await ensemble.server(2).mode()) === "leader");
+    await until("its follower", async () => (await modeOf(clientPort)) === "follower");
     await clientOf(clientPort).create("/b", "1");
 
     await moved.kill();

@@ -25,6 +25,13 @@ async function ensembleOf(voters: ServerKind, observer: ServerKind): Promise<Ens
 const syncedObservers = async (server: ServerProcess): Promise<string | undefined> =>
   /^zk_synced_observers\t(.*)$/m.exec(await server.ask("mntr"))?.[1];
 
+/** If server 1 needs more than a second, the observer first learns from the leader, which notices later that it left. */
+async function learnsFromFollower(ensemble: Ensemble): Promise<void> {
+  const leader = await ensemble.leader();
+  const counts = () => Promise.all([ensemble.server(1), leader].map((one) => syncedObservers(one).catch(() => "")));
+  await expect.poll(counts).toEqual(["1", "0"]);
+}
+
 function clientOf(server: ServerProcess): ZooKeeper {
   const zk = connect(server.address, { timeoutMs: 3000 });
   onTestFinished(() => zk.close().catch(() => {}));
@@ -33,6 +40,8 @@ function clientOf(server: ServerProcess): ZooKeeper {
 
 /** A client of the observer and one of the leader see each other's writes, and both keep their session. */
 async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
+  // A follower counts its observer before that serves clients.
+  await ensemble.server(4).serves();
   const zk = clientOf(ensemble.server(4));
   const other = clientOf(ensemble.server(3));
   await zk.create(path, "0");
@@ -60,9 +69,8 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
 }, async () => {
   await using ensemble = await ensembleOf("zoetrope", "zoetrope");
   const leader = await ensemble.leader();
-  expect(await syncedObservers(ensemble.server(1))).toBe("1");
-  expect(await syncedObservers(leader)).toBe("0");
-  expect(await ensemble.server(4).ask("mntr")).toMatch(/^zk_observer_master_id\t[123]$/m);
+  await learnsFromFollower(ensemble);
+  await expect.poll(() => ensemble.server(4).ask("mntr")).toMatch(/^zk_observer_master_id\t[123]$/m);
   await workTogether(ensemble, "/a");
   const zk = clientOf(ensemble.server(4));
   await zk.exists("/a");
@@ -75,10 +83,7 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
   await zk.setData("/a", "after");
   expect(states).not.toContain("Disconnected");
   ensemble.server(1).start();
-  await until("the observer to return to the follower", async () => {
-    return (await syncedObservers(ensemble.server(1)).catch(() => "")) === "1";
-  });
-  expect(await syncedObservers(leader)).toBe("0");
+  await learnsFromFollower(ensemble);
   await zk.setData("/a", "returned");
   expect(states).not.toContain("Disconnected");
   const { log } = ensemble.server(4);
@@ -96,9 +101,7 @@ describe.skipIf(apacheClassPath === null)(
       const leader = await ensemble.leader();
       const follower = ensemble.server(1);
       const observed = async () => (await syncedObservers(follower).catch(() => "")) === "1";
-      // If the new JVM needs more than a second, the observer first learns from the leader.
-      await until("the follower to serve the observer", observed);
-      expect(await syncedObservers(leader)).toBe("0");
+      await learnsFromFollower(ensemble);
       await workTogether(ensemble, "/a");
       await follower.kill();
       await until("the leader to serve the observer", async () => (await syncedObservers(leader)) === "1");

@@ -134,6 +134,6 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     const plain = connectPlain({ host: "127.0.0.1", port }).on("error", () => {});
     plain.write(Buffer.from("ffffffffffff0000", "hex"));
     await new Promise((resolve) => plain.once("close", resolve));
-    expect(first.log).toContain("it does not speak TLS");
+    await until("the refusal", () => first.log.includes("it does not speak TLS"));
   });
 });
