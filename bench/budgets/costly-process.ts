@@ -1,11 +1,11 @@
 /**
- * The process of the costly client: `node culprit.js NAME PLACE`. Exits, and closes its connections, when all requests
+ * The process of the costly client: `node costly-process.js NAME PLACE`. Exits, and closes its connections, when all requests
  * are done.
  */
 
 import { constants, setPriority } from "node:os";
 import { CostlyClient } from "./costly-client.ts";
-import { COSTS, type Place } from "./costs.ts";
+import { COSTS, type Place } from "./costs/index.ts";
 
 setPriority(constants.priority.PRIORITY_NORMAL);
 const [name, place] = process.argv.slice(2) as [string, string];

@@ -12,7 +12,7 @@ import { runCommand, UsageError } from "../../model-tests/support/command-line.t
 import { type Ensemble, startEnsemble } from "../../model-tests/support/ensemble.ts";
 import { sleep } from "../../model-tests/support/until.ts";
 import { residentBytes } from "../load/process-usage.ts";
-import { COSTS, type Cost, type Place } from "./costs.ts";
+import { COSTS, type Cost, type Place } from "./costs/index.ts";
 import { measureFairness } from "./fairness.ts";
 import { type Testimony, Witness } from "./well-behaved-client.ts";
 
@@ -69,8 +69,9 @@ await runCommand(USAGE, async (args) => {
   const chosen = ({ name }: { readonly name: string }): boolean =>
     positionals.length === 0 || positionals.includes(name);
   for (const cost of COSTS.filter(chosen)) {
-    const { servers = 1, settings = [] } = cost;
-    await using ensemble = await startEnsemble({ servers, kind, settings: [...SETTINGS, ...settings] });
+    const { servers = 1, settings = [], observer } = cost;
+    const observers = observer === undefined ? [] : [observer];
+    await using ensemble = await startEnsemble({ servers, observers, kind, settings: [...SETTINGS, ...settings] });
     failed = !(await judge(cost, ensemble)) || failed;
     if (values.logs === true) process.stdout.write(`${ensemble.logs}\n`);
   }
@@ -100,7 +101,7 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   // The witness needs little CPU, but must not be delayed by busy processes.
   prioritize(constants.priority.PRIORITY_HIGHEST);
   const leader = await ensemble.leader();
-  const others = ensemble.servers.filter((server) => server !== leader);
+  const others = ensemble.servers.filter((server) => server !== leader && server.id !== cost.observer);
   const asked = others[0] ?? leader;
   const witness = await Witness.start(
     [leader, ...others].map(({ clientPort }) => clientPort),
@@ -115,8 +116,9 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
     most = Math.max(most, residentOf(pids));
   }, SAMPLE_MS);
   const electionPort = servers(asked.directory);
+  const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
   const startedMs = performance.now();
-  const answers = await ask(cost, { clientPort: asked.clientPort, electionPort });
+  const answers = await ask(cost, { clientPort: asked.clientPort, electionPort, observerPid });
   const seconds = (performance.now() - startedMs) / 1000;
   await sleep(SETTLE_MS);
   const testimony = witness.testify();

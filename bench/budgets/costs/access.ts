@@ -1,0 +1,115 @@
+/** Many or long identities and ACL entries. */
+
+import { similarText } from "../../../model-tests/support/colliding-names.ts";
+import {
+  auth,
+  create,
+  getAcl,
+  getData,
+  multi,
+  OPEN,
+  setAcl,
+  setData,
+  sync,
+} from "../../../model-tests/support/raw-requests.ts";
+import { OpCode } from "../../../src/protocol/opcodes.ts";
+import type { CostlyClient } from "../costly-client.ts";
+import { ALMOST_MIB, type Cost, range } from "./cost.ts";
+
+async function authenticate(client: CostlyClient, count: number): Promise<void> {
+  await client.ask(range(count).map((i) => auth("digest", `user${i}:secret`)));
+}
+
+export const ACCESS: readonly Cost[] = [
+  {
+    name: "identities",
+    what: "adds 60,000 identities to one connection",
+    async ask(_, open) {
+      await authenticate(await open(), 60_000);
+    },
+  },
+  {
+    name: "long-identities",
+    what: "has 250 identities of 1 MB and writes through a follower",
+    servers: 3,
+    async ask(_, open) {
+      const client = await open();
+      for (const i of range(250)) await client.ask([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
+      await client.ask([create("/a")]);
+    },
+  },
+  {
+    name: "identity-writes",
+    what: "has 250 identities of 250 bytes and pipelines 5,000 writes and syncs through a follower",
+    servers: 3,
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/a"), ...range(250).map((i) => auth("digest", `${i}${"x".repeat(200)}:secret`))]);
+      client.repeat(5000, setData("/a", ""));
+      client.repeat(5000, sync("/a"));
+      await client.answered();
+    },
+  },
+  {
+    name: "follower-identities",
+    what: "has 5,000 identities, which the operator allows, and writes through a follower",
+    servers: 3,
+    settings: ["zoetrope.maxIdentities=10000"],
+    async ask(_, open) {
+      const client = await open();
+      await authenticate(client, 5000);
+      client.repeat(20, create("/a", { acl: OPEN }));
+      await client.answered();
+    },
+  },
+  {
+    name: "auth-entries",
+    what: "has 250 identities and puts 60,000 entries `auth` into one ACL",
+    async ask(_, open) {
+      const client = await open();
+      await authenticate(client, 250);
+      const acl = Array(60_000).fill({ perms: 31, scheme: "auth", id: "" });
+      await client.ask([create("/acl", { acl }), create("/acl2", { acl: acl.slice(0, 100) })]);
+      client.repeat(100, setAcl("/acl2", acl));
+      await client.answered();
+    },
+  },
+  {
+    name: "acl-entries",
+    what: "makes nodes with 20,000 ACL entries each, and reads them with 250 identities",
+    async ask(_, open) {
+      const client = await open();
+      const acl = (node: number) =>
+        range(20_000).map((i) => ({ perms: 31, scheme: "digest", id: `${node}${i.toString(36)}:x` }));
+      for (const node of range(10)) await client.ask([create(`/acl${node}`, { acl: acl(node) })]);
+      await authenticate(client, 250);
+      client.repeat(1000, getData("/acl1"));
+      client.repeat(100, getAcl("/acl1"));
+      await client.answered();
+    },
+  },
+  {
+    name: "acl-checks",
+    what: "has 250 identities and reads nodes with 16 ACL entries 20,000 times in one request",
+    async ask(_, open) {
+      const client = await open();
+      await authenticate(client, 250);
+      const ids = { digest: (i: number) => `user${i}:x`, ip: (i: number) => `2001:db8::${i}/64` };
+      for (const [scheme, id] of Object.entries(ids)) {
+        await client.ask([create(`/${scheme}`, { acl: range(16).map((i) => ({ perms: 31, scheme, id: id(i) })) })]);
+        await client.ask([multi(Array(20_000).fill(getData(`/${scheme}`)), OpCode.multiRead)]);
+      }
+    },
+  },
+  {
+    name: "equal-acls",
+    what: "makes 4,000 nodes whose ACLs of 17 KB differ only at the end",
+    async ask(_, open) {
+      const client = await open();
+      for (const group of range(80)) {
+        const acl = (i: number) => [{ perms: 31, scheme: "digest", id: `${similarText(group * 50 + i)}:x` }];
+        await client.ask([multi(range(50).map((i) => create(`/${group}-${i}`, { acl: acl(i) })))]);
+      }
+    },
+  },
+];

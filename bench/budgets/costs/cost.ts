@@ -1,0 +1,38 @@
+/** One kind of costly requests, and what several kinds need. */
+import { create, multi } from "../../../model-tests/support/raw-requests.ts";
+import type { CostlyClient } from "../costly-client.ts";
+
+export interface Place {
+  readonly clientPort: number;
+  readonly electionPort: number;
+  readonly observerPid: number | null;
+}
+
+export interface Cost {
+  readonly name: string;
+  readonly what: string;
+  /** Default: one standalone server with its own settings. */
+  readonly servers?: number;
+  /** Id of a server that is an observer. The well-behaved client does not use it. */
+  readonly observer?: number;
+  readonly settings?: readonly string[];
+  /** Sends the requests; resolves when all have been answered or rejected. Opened connections are closed afterwards. */
+  ask(place: Place, open: () => Promise<CostlyClient>): Promise<void>;
+}
+
+const MIB = 2 ** 20;
+export const EPHEMERAL = 1;
+/** The largest data that fits into a request. */
+export const ALMOST_MIB = MIB - 1024;
+const CREATES_OF_MULTI = 10_000;
+
+export const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
+
+/** Creates `count` nodes below `parent`, with multis. */
+export async function createMany(client: CostlyClient, parent: string, count: number, flags = 0): Promise<void> {
+  await client.ask([create(parent)]);
+  for (let from = 0; from < count; from += CREATES_OF_MULTI) {
+    const names = range(Math.min(CREATES_OF_MULTI, count - from)).map((at) => `${parent}/${from + at}`);
+    await client.ask([multi(names.map((path) => create(path, { flags })))]);
+  }
+}

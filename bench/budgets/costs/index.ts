@@ -1,0 +1,14 @@
+/**
+ * Valid requests that cost far more than their size suggests. Each is sent by one client, or by a peer, and must not
+ * affect other clients.
+ */
+
+import { ACCESS } from "./access.ts";
+import { CONNECTIONS } from "./connections.ts";
+import { READS } from "./reads.ts";
+import { WATCHES } from "./watches.ts";
+import { WRITES } from "./writes.ts";
+
+export type { Cost, Place } from "./cost.ts";
+
+export const COSTS = [...READS, ...WRITES, ...ACCESS, ...WATCHES, ...CONNECTIONS];

@@ -1,0 +1,124 @@
+/** Reads with long answers, or long searches. */
+import {
+  closeSession,
+  create,
+  exists,
+  getChildren,
+  getData,
+  multi,
+  plain,
+  type RawRequest,
+} from "../../../model-tests/support/raw-requests.ts";
+import { sleep } from "../../../model-tests/support/until.ts";
+import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { ALMOST_MIB, type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
+
+export const READS: readonly Cost[] = [
+  {
+    name: "ephemerals",
+    what: "owns 20,000 ephemeral nodes and pipelines 1,000 getEphemerals of a path without any",
+    async ask(_, open) {
+      const client = await open();
+      await createMany(client, "/mine", 20_000, EPHEMERAL);
+      client.repeat(1000, plain(OpCode.getEphemerals, "/none"));
+      await client.answered();
+    },
+  },
+  {
+    name: "multi-read",
+    what: "reads one node of 1 MB 50,000 times in one request, then 15 times in each of 100 requests",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      const reads = (count: number): RawRequest => multi(Array(count).fill(getData("/big")), OpCode.multiRead);
+      await client.ask([reads(50_000)]);
+      client.repeat(100, reads(15));
+      await client.answered();
+    },
+  },
+  {
+    name: "multi-list",
+    what: "lists a child with a name of 1 MB 50,000 times in one request",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/a"), create(`/a/${"x".repeat(ALMOST_MIB)}`)]);
+      await client.ask([multi(Array(50_000).fill(getChildren("/a")), OpCode.multiRead)]);
+    },
+  },
+  {
+    name: "multi-readers",
+    what: "60 clients each read 15 MB with one short request, at the same time",
+    async ask(_, open) {
+      const clients = await Promise.all(range(60).map(open));
+      await clients[0]?.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      const reads = multi(Array(15).fill(getData("/big")), OpCode.multiRead);
+      await Promise.all(clients.map((client) => client.ask([reads])));
+    },
+  },
+  {
+    name: "listing",
+    what: "50 clients list 500,000 children",
+    async ask(_, open) {
+      await createMany(await open(), "/many", 500_000);
+      const clients = await Promise.all(range(50).map(open));
+      await Promise.all(clients.map((client) => client.ask([getChildren("/many")])));
+    },
+  },
+  {
+    name: "long-children",
+    what: "50 clients list 30 children with names of 1 MB",
+    async ask(_, open) {
+      const clients = await Promise.all(range(50).map(open));
+      for (const i of range(30)) await clients[0]?.ask([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
+      await Promise.all(clients.map((client) => client.ask([getChildren("/")])));
+    },
+  },
+  {
+    name: "long-ephemerals",
+    what: "lists its 1,000 ephemeral nodes below a name of 1 MB, then ends its session",
+    async ask(_, open) {
+      const client = await open();
+      const parent = `/${"x".repeat(ALMOST_MIB)}`;
+      await client.ask([create(parent), exists("/none", true)]);
+      for (const i of range(1000)) await client.ask([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      await client.ask([plain(OpCode.getEphemerals, "/")]);
+      await client.ask([closeSession]);
+    },
+  },
+  {
+    name: "unread-answers",
+    what: "50 clients each ask for 1,000 answers of 1 MB and never read",
+    async ask(_, open) {
+      const clients = await Promise.all(range(50).map(open));
+      await clients[0]?.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      for (const client of clients) {
+        client.stopReading();
+        client.repeat(1000, getData("/big"));
+      }
+      await sleep(5000);
+    },
+  },
+  {
+    name: "counting",
+    what: "pipelines 10,000 getAllChildrenNumber on a tree of 100,000 nodes",
+    async ask(_, open) {
+      const client = await open();
+      await createMany(client, "/many", 100_000);
+      client.repeat(10_000, plain(OpCode.getAllChildrenNumber, "/"));
+      await client.answered();
+    },
+  },
+  {
+    name: "pipeline",
+    what: "keeps 10,000 reads outstanding for 10 s",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/a", { data: Buffer.alloc(100) })]);
+      const endMs = performance.now() + 10_000;
+      while (performance.now() < endMs) {
+        client.repeat(10_000, getData("/a"));
+        await client.answered();
+      }
+    },
+  },
+];

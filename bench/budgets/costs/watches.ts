@@ -1,0 +1,112 @@
+/** Many or long watches, and their events. */
+
+import { similarText } from "../../../model-tests/support/colliding-names.ts";
+import { addWatch, create, exists, multi, setData, setWatches } from "../../../model-tests/support/raw-requests.ts";
+import { AddWatchMode } from "../../../src/protocol/opcodes.ts";
+import { ALMOST_MIB, type Cost, range } from "./cost.ts";
+
+export const WATCHES: readonly Cost[] = [
+  {
+    name: "long-names",
+    what: "watches 3,000 names of 1 MB",
+    async ask(_, open) {
+      const client = await open();
+      for (const i of range(3000)) {
+        if (client.ended) return;
+        await client.ask([exists(`/${i}${"x".repeat(ALMOST_MIB)}`, true)]);
+      }
+    },
+  },
+  {
+    name: "equal-names",
+    what: "watches 3,500 names of 17 KB that differ only at the end",
+    async ask(_, open) {
+      const client = await open();
+      for (const group of range(70))
+        await client.ask([
+          setWatches(
+            0,
+            [],
+            range(50).map((i) => `/${similarText(group * 50 + i)}`),
+            [],
+          ),
+        ]);
+    },
+  },
+  {
+    name: "set-watches",
+    what: "pipelines 50 setWatches with 60,000 paths each",
+    async ask(_, open) {
+      const client = await open();
+      const paths = range(60_000).map((i) => `/w/${i}`);
+      client.repeat(50, setWatches(0, paths, [], []));
+      await client.answered();
+    },
+  },
+  {
+    name: "watchers-leave",
+    what: "5 clients with 400,000 watches each leave at the same time",
+    async ask(_, open) {
+      for (const [at, client] of (await Promise.all(range(5).map(open))).entries()) {
+        for (const group of range(40))
+          await client.ask([
+            setWatches(
+              0,
+              [],
+              range(10_000).map((i) => `/${at}/${group}/${i}`),
+              [],
+            ),
+          ]);
+      }
+    },
+  },
+  {
+    name: "recursive-lengths",
+    what: "has recursive watches on paths of 10,000 different lengths, and pipelines 20,000 writes",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask(range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)));
+      await client.ask([create("/a"), multi(Array(2000).fill(setData("/a", "")))]);
+      client.repeat(20_000, setData("/a", ""));
+      await client.answered();
+    },
+  },
+  {
+    name: "recursive-levels",
+    what: "watches each of 3,000 levels of a path recursively, and writes at its bottom",
+    async ask(_, open) {
+      const client = await open();
+      const paths = range(3000).map((i) => "/d".repeat(i + 1));
+      await client.ask(paths.map((path) => create(path)));
+      await client.ask(paths.map((path) => addWatch(path, AddWatchMode.persistentRecursive)));
+      client.repeat(5, multi(Array(100).fill(setData(paths.at(-1) as string, ""))));
+      await client.answered();
+    },
+  },
+  {
+    name: "unread-events",
+    what: "50 clients watch 10,000 nodes with names of 1 KB and never read; all of these change",
+    async ask(_, open) {
+      const writer = await open();
+      const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);
+      for (const path of paths) await writer.ask([create(path)]);
+      const clients = await Promise.all(range(50).map(open));
+      for (const client of clients) {
+        await client.ask(paths.map((path) => addWatch(path, AddWatchMode.persistent)));
+        client.stopReading();
+      }
+      for (const _ of range(100)) await writer.ask(paths.map((path) => setData(path, "")));
+    },
+  },
+  {
+    name: "multi-events",
+    what: "60 clients watch a node that one multi changes 10,000 times",
+    async ask(_, open) {
+      const writer = await open();
+      await writer.ask([create("/a")]);
+      for (const _ of range(60)) await (await open()).ask([addWatch("/a", AddWatchMode.persistent)]);
+      writer.repeat(5, multi(Array(10_000).fill(setData("/a", ""))));
+      await writer.answered();
+    },
+  },
+];

@@ -1,0 +1,102 @@
+/** Writes that change or search very much. */
+
+import { collidingNames } from "../../../model-tests/support/colliding-names.ts";
+import { addWatch, check, create, exists, multi, remove, setData } from "../../../model-tests/support/raw-requests.ts";
+import { sleep } from "../../../model-tests/support/until.ts";
+import { AddWatchMode, OpCode } from "../../../src/protocol/opcodes.ts";
+import type { CostlyClient } from "../costly-client.ts";
+import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
+
+export const WRITES: readonly Cost[] = [
+  {
+    name: "multis",
+    what: "pipelines multis of a megabyte: 100 of 40,000 checks, 20 of 10,000 creates and as many deletes",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/a")]);
+      client.repeat(100, multi(Array(40_000).fill(check("/a"))));
+      await client.answered();
+      const names = range(10_000).map((i) => `/a/${i}`);
+      const [make, clear] = [multi(names.map((name) => create(name))), multi(names.map((name) => remove(name)))];
+      for (const _ of range(20)) client.send([make, clear]);
+      await client.answered();
+    },
+  },
+  {
+    name: "equal-crc",
+    what: "creates and deletes 40,000 paths with the same CRC-32",
+    async ask(_, open) {
+      const client = await open();
+      const paths = collidingNames(40_000).map((name) => `/${name}`);
+      for (const change of [create, remove]) {
+        for (let from = 0; from < paths.length; from += 2000)
+          await client.ask([multi(paths.slice(from, from + 2000).map((path) => change(path)))]);
+      }
+    },
+  },
+  {
+    name: "deep-paths",
+    what: "makes a path of 3,000 levels, watches its top recursively, and writes at its bottom 20,000 times",
+    async ask(_, open) {
+      const client = await open();
+      let path = "";
+      for (const _ of range(3000)) {
+        path += "/d";
+        client.send([create(path)]);
+      }
+      await client.answered();
+      await client.ask([addWatch("/d", AddWatchMode.persistentRecursive)]);
+      client.repeat(20_000, setData(path, ""));
+      await client.answered();
+    },
+  },
+  {
+    name: "session-end",
+    what: "closes a session that owns 200,000 ephemeral nodes",
+    async ask(_, open) {
+      const client = await open();
+      await createMany(client, "/mine", 200_000, EPHEMERAL);
+      await client.ask([[OpCode.closeSession, () => {}]]);
+    },
+  },
+  {
+    name: "many-sessions",
+    what: "abandons 10,000 sessions with a node each, which expire together",
+    async ask(_, open) {
+      const clients: CostlyClient[] = [];
+      for (const group of range(100)) {
+        const opened = await Promise.all(range(100).map(open));
+        const own = (path: string) => [create(path), create(`${path}/e`, { flags: EPHEMERAL })];
+        await Promise.all(opened.map((client, i) => client.ask(own(`/${group}-${i}`))));
+        clients.push(...opened);
+      }
+      await Promise.all(clients.map((client) => client.ask([exists("/")])));
+      for (const client of clients) client.leave();
+      await sleep(11_000);
+    },
+  },
+  {
+    name: "quota-recount",
+    what: "sets and removes the quota of 100,000 nodes 2,000 times in one multi",
+    async ask(_, open) {
+      const client = await open();
+      await client.ask([create("/many"), ...range(100_000).map((i) => create(`/many/${i}`))]);
+      const stats = "/zookeeper/quota/many/zookeeper_stats";
+      await client.ask([create("/zookeeper/quota/many")]);
+      await client.ask([multi(range(2000).flatMap(() => [create(stats), remove(stats)]))]);
+      await client.ask(range(500).flatMap(() => [create(stats), remove(stats)]));
+    },
+  },
+  {
+    name: "quota-text",
+    what: "writes below a quota whose limits are a text of 1 MB",
+    settings: ["enforceQuota=true"],
+    async ask(_, open) {
+      const client = await open();
+      const quota = "/zookeeper/quota/a";
+      await client.ask([create("/a"), create(quota), create(`${quota}/zookeeper_stats`)]);
+      await client.ask([create(`${quota}/zookeeper_limits`, { data: "a=1,".repeat(250_000) })]);
+      await client.ask(range(100).map((i) => create(`/a/${i}`)));
+    },
+  },
+];
