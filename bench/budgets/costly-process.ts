@@ -4,6 +4,7 @@
  */
 
 import { constants, setPriority } from "node:os";
+import { sleep } from "../../model-tests/support/until.ts";
 import { CostlyClient } from "./costly-client.ts";
 import { COSTS, type Place } from "./costs/index.ts";
 
@@ -13,11 +14,18 @@ const cost = COSTS.find((one) => one.name === name);
 if (cost === undefined) throw new Error(`There is no cost ${name}`);
 const { clientPort, ...others } = JSON.parse(place) as Place;
 const clients: CostlyClient[] = [];
-await cost.ask({ clientPort, ...others }, async () => {
+const prepared = async (): Promise<void> => {
+  await sleep(1000);
+  process.send?.("prepared");
+  await sleep(100);
+};
+await cost.ask({ clientPort, ...others, prepared }, async () => {
   const client = await CostlyClient.open(clientPort);
   clients.push(client);
   return client;
 });
+// The last wait of the witness ends before the connections close.
+await sleep(200);
 const errors = new Map<number, number>();
 for (const client of clients) for (const [err, count] of client.errors) errors.set(err, (errors.get(err) ?? 0) + count);
 const ended = clients.filter((client) => client.ended).length;

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { runCommand, UsageError } from "../../model-tests/support/command-line.ts";
 import { type Ensemble, startEnsemble } from "../../model-tests/support/ensemble.ts";
+import { freePorts } from "../../model-tests/support/ports.ts";
 import { sleep } from "../../model-tests/support/until.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { COSTS, type Cost, type Place } from "./costs/index.ts";
@@ -42,6 +43,15 @@ const MIB = 2 ** 20;
 const MOST_GROWTH_BYTES = 1024 * MIB;
 /** The speed of the disk must not influence the result. */
 const SETTINGS = ["forceSync=no", "maxClientCnxns=0"];
+const [adminPort, metricsPort] = (await freePorts(2)) as [number, number];
+const HTTP = [
+  "admin.enableServer=true",
+  "admin.serverAddress=127.0.0.1",
+  `admin.serverPort=${adminPort}`,
+  "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+  "metricsProvider.httpHost=127.0.0.1",
+  `metricsProvider.httpPort=${metricsPort}`,
+];
 const SAMPLE_MS = 50;
 const SETTLE_MS = 5000;
 const PATIENCE_MS = 120_000;
@@ -69,7 +79,8 @@ await runCommand(USAGE, async (args) => {
   const chosen = ({ name }: { readonly name: string }): boolean =>
     positionals.length === 0 || positionals.includes(name);
   for (const cost of COSTS.filter(chosen)) {
-    const { servers = 1, settings = [], observer } = cost;
+    const { servers = 1, observer } = cost;
+    const settings = [...(cost.http ? HTTP : []), ...(cost.settings ?? [])];
     const observers = observer === undefined ? [] : [observer];
     await using ensemble = await startEnsemble({ servers, observers, kind, settings: [...SETTINGS, ...settings] });
     failed = !(await judge(cost, ensemble)) || failed;
@@ -103,9 +114,10 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   const leader = await ensemble.leader();
   const others = ensemble.servers.filter((server) => server !== leader && server.id !== cost.observer);
   const asked = others[0] ?? leader;
+  const witnessed = cost.atFollower ? [...others, leader] : [leader, ...others];
   const witness = await Witness.start(
-    [leader, ...others].map(({ clientPort }) => clientPort),
-    leader.pid,
+    witnessed.map(({ clientPort }) => clientPort),
+    (cost.atFollower ? asked : leader).pid,
   );
   await sleep(1000);
   const calm = witness.testify();
@@ -115,13 +127,20 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   const sampling = setInterval(() => {
     most = Math.max(most, residentOf(pids));
   }, SAMPLE_MS);
-  const electionPort = servers(asked.directory);
+  const { electionPort } = peerPorts(asked.directory);
+  const { quorumPort } = peerPorts(leader.directory);
   const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
   const startedMs = performance.now();
-  const answers = await ask(cost, { clientPort: asked.clientPort, electionPort, observerPid });
+  const place = { clientPort: asked.clientPort, electionPort, quorumPort, observerPid, adminPort, metricsPort };
+  let prepared = false;
+  const answers = await ask(cost, place, () => {
+    prepared = true;
+    witness.testify();
+  });
+  const untilEnd = prepared ? witness.testify() : null;
   const seconds = (performance.now() - startedMs) / 1000;
   await sleep(SETTLE_MS);
-  const testimony = witness.testify();
+  const testimony = untilEnd ?? witness.testify();
   clearInterval(sampling);
   const after = residentOf(pids);
   await witness.leave();
@@ -151,13 +170,14 @@ function shown({ workMs, waitsMs }: Testimony): string {
 }
 
 /** Returns null if it did not finish within two minutes. */
-function ask(cost: Cost, place: Place): Promise<Answers | null> {
+function ask(cost: Cost, place: Omit<Place, "prepared">, prepared: () => void): Promise<Answers | null> {
   return new Promise((resolve) => {
     const child = fork(CULPRIT, [cost.name, JSON.stringify(place)]);
     const timer = setTimeout(() => child.kill("SIGKILL"), PATIENCE_MS);
     let answers: Answers | null = null;
     child.on("message", (message) => {
-      answers = message as Answers;
+      if (message === "prepared") prepared();
+      else answers = message as Answers;
     });
     child.on("exit", () => {
       clearTimeout(timer);
@@ -174,13 +194,13 @@ function prioritize(priority: number): void {
   }
 }
 
-/** The election port of the server with this directory; 0 for a standalone server. */
-function servers(directory: string): number {
+/** The ports of the server with this directory; 0 for a standalone server. */
+function peerPorts(directory: string): Pick<Place, "quorumPort" | "electionPort"> {
   const id = readFileSync(join(directory, "myid"), "utf8").trim();
-  const line = new RegExp(`^server\\.${id}=127\\.0\\.0\\.1:\\d+:(\\d+)`, "m").exec(
+  const line = new RegExp(`^server\\.${id}=127\\.0\\.0\\.1:(\\d+):(\\d+)`, "m").exec(
     readFileSync(join(directory, "zoo.cfg"), "utf8"),
   );
-  return Number(line?.[1] ?? 0);
+  return { quorumPort: Number(line?.[1] ?? 0), electionPort: Number(line?.[2] ?? 0) };
 }
 
 function residentOf(pids: readonly number[]): number {

@@ -4,15 +4,33 @@ import { bytesOf, create, setData } from "../../../model-tests/support/raw-reque
 import { sleep } from "../../../model-tests/support/until.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { writeInitialMessage, writeNotification } from "../../../src/protocol/notification.ts";
+import { PacketType, writeQuorumPacket } from "../../../src/protocol/quorum-packet.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
-/** Server 3 introduces itself on the election port. */
-const introduction = bytesOf((w) => writeInitialMessage(w, { sid: 3 as ServerId, addresses: ["127.0.0.1:1"] }));
+/** A new server introduces itself on the election port. A member would take its connection back at once. */
+const introduction = bytesOf((w) => writeInitialMessage(w, { sid: 9 as ServerId, addresses: ["127.0.0.1:1"] }));
 /** Asks the other server for its vote. */
-const question = bytesOf((w) => {
-  const vote = { leader: 3 as ServerId, zxid: makeZxid(0, 0), electionEpoch: 1, peerEpoch: 0 as Epoch };
-  writeNotification(w, { state: "LOOKING", vote, version: 2, config: "" });
-});
+const questionWith = (config: string): Buffer =>
+  bytesOf((w) => {
+    const vote = { leader: 3 as ServerId, zxid: makeZxid(0, 0), electionEpoch: 1, peerEpoch: 0 as Epoch };
+    writeNotification(w, { state: "LOOKING", vote, version: 2, config });
+  });
+const question = questionWith("");
+
+/** Repeats the bytes for 12 s, or until the server closes the connection. Reads nothing. */
+async function flood(port: number, bytes: Buffer, first = introduction): Promise<void> {
+  const socket = connect({ host: "127.0.0.1", port });
+  socket.on("error", () => {});
+  socket.pause();
+  socket.write(first);
+  const endMs = performance.now() + 12_000;
+  while (performance.now() < endMs && !socket.destroyed) {
+    if (socket.writableNeedDrain) await sleep(1);
+    else socket.write(bytes);
+    await sleep(0);
+  }
+  socket.destroy();
+}
 
 export const CONNECTIONS: readonly Cost[] = [
   {
@@ -35,19 +53,43 @@ export const CONNECTIONS: readonly Cost[] = [
     name: "election-port",
     what: "asks on the election port for 12 s and reads no answer",
     servers: 3,
-    async ask({ electionPort }) {
-      const socket = connect({ host: "127.0.0.1", port: electionPort });
-      socket.on("error", () => {});
-      socket.pause();
-      socket.write(introduction);
-      const many = Buffer.concat(Array(1000).fill(question));
-      const endMs = performance.now() + 12_000;
-      while (performance.now() < endMs && !socket.destroyed) {
-        if (socket.writableNeedDrain) await sleep(1);
-        else socket.write(many);
-        await sleep(0);
-      }
-      socket.destroy();
+    atFollower: true,
+    ask: ({ electionPort }) => flood(electionPort, Buffer.concat(Array(1000).fill(question))),
+  },
+  {
+    name: "election-garbage",
+    what: "sends messages of one byte on the election port for 12 s",
+    servers: 3,
+    atFollower: true,
+    ask: ({ electionPort }) => flood(electionPort, Buffer.alloc(500_000, Buffer.from([0, 0, 0, 1, 0]))),
+  },
+  {
+    name: "election-lists",
+    what: "sends server lists of 500 KB on the election port for 12 s",
+    servers: 3,
+    atFollower: true,
+    ask({ electionPort }) {
+      const list = range(17_000)
+        .map((i) => `server.${i + 1}=h${i}:1:2\n`)
+        .join("")
+        .padEnd(500_000, "\n");
+      return flood(electionPort, Buffer.concat([1, 2].map((version) => questionWith(`${list}version=${version}`))));
+    },
+  },
+  {
+    name: "election-blanks",
+    what: "sends a server list with 60,000 blanks in a line on the election port",
+    servers: 3,
+    atFollower: true,
+    ask: ({ electionPort }) => flood(electionPort, questionWith(`server.1=a${" ".repeat(60_000)}b`)),
+  },
+  {
+    name: "quorum-pings",
+    what: "sends pings on the quorum port for 12 s without introducing itself",
+    servers: 3,
+    ask({ quorumPort }) {
+      const ping = bytesOf((w) => writeQuorumPacket(w, PacketType.PING, 0, null, null));
+      return flood(quorumPort, Buffer.concat(Array(20_000).fill(ping)), ping);
     },
   },
   {

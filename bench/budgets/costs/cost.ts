@@ -5,7 +5,14 @@ import type { CostlyClient } from "../costly-client.ts";
 export interface Place {
   readonly clientPort: number;
   readonly electionPort: number;
+  /** The leader's. */
+  readonly quorumPort: number;
   readonly observerPid: number | null;
+  /** Open only for a cost with `http`. */
+  readonly adminPort: number;
+  readonly metricsPort: number;
+  /** Ends the preparation: only the waits from now until `ask` resolves are judged. */
+  prepared(): Promise<void>;
 }
 
 export interface Cost {
@@ -16,6 +23,10 @@ export interface Cost {
   /** Id of a server that is an observer. The well-behaved client does not use it. */
   readonly observer?: number;
   readonly settings?: readonly string[];
+  /** Whether waits are measured at the follower that is asked, instead of the leader. */
+  readonly atFollower?: true;
+  /** Whether the server opens its AdminServer and `/metrics`. */
+  readonly http?: true;
   /** Sends the requests; resolves when all have been answered or rejected. Opened connections are closed afterwards. */
   ask(place: Place, open: () => Promise<CostlyClient>): Promise<void>;
 }

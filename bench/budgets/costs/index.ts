@@ -5,10 +5,11 @@
 
 import { ACCESS } from "./access.ts";
 import { CONNECTIONS } from "./connections.ts";
+import { MONITORING } from "./monitoring.ts";
 import { READS } from "./reads.ts";
 import { WATCHES } from "./watches.ts";
 import { WRITES } from "./writes.ts";
 
 export type { Cost, Place } from "./cost.ts";
 
-export const COSTS = [...READS, ...WRITES, ...ACCESS, ...WATCHES, ...CONNECTIONS];
+export const COSTS = [...READS, ...WRITES, ...ACCESS, ...WATCHES, ...CONNECTIONS, ...MONITORING];
