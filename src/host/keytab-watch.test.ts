@@ -13,13 +13,11 @@ test("the keys are replaced when their file changes, and kept if it cannot be us
   ) as [Buffer, Buffer];
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-keytab-"));
   const file = join(directory, "keytab");
-  writeFileSync(file, first);
+  // The file has changed since it was loaded.
+  writeFileSync(file, second);
   const keytab = new Keytab(file, first);
-  const end = watchKeytab(keytab, () => {});
+  const end = watchKeytab(keytab, () => {}, 5);
   try {
-    // The first look at the file is asynchronous; a change before it would not be noticed.
-    await new Promise((resolve) => setTimeout(resolve, 300));
-    writeFileSync(file, second);
     await until("the new keys", () => keytab.keys[0]?.principal === "zookeeper/zk.test@NEW.TEST");
     writeFileSync(file, "nothing");
     await until("the problem", () => keytab.problem !== null);

@@ -1,26 +1,37 @@
-import { unwatchFile, watchFile } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { Reporter } from "../boundary/environment.ts";
 import { type Keytab, readKeytab } from "../settings/keytab.ts";
 
 const LOOK_INTERVAL_MS = 1000;
 
-/** Replaces the keys when their file changes. Returns a function that ends this. */
-export function watchKeytab(keytab: Keytab, report: Reporter): () => void {
+/**
+ * Replaces the keys when their file changes. Returns a function that ends this. The small file is read each time and
+ * compared with the keys in use: comparing its times would miss a change between loading it and the first look.
+ */
+export function watchKeytab(keytab: Keytab, report: Reporter, intervalMs = LOOK_INTERVAL_MS): () => void {
   const { file } = keytab;
-  const changed = async (): Promise<void> => {
+  const look = async (): Promise<void> => {
     try {
-      keytab.keys = readKeytab(await readFile(file));
+      const keys = readKeytab(await readFile(file));
+      if (keytab.problem === null && isDeepStrictEqual(keys, keytab.keys)) return;
+      keytab.keys = keys;
       keytab.problem = null;
       report({ level: "info", message: "The changed keytab was read", data: { file } });
     } catch (error) {
+      if (keytab.problem === (error as Error).message) return;
       keytab.problem = (error as Error).message;
       const message = "The changed keytab cannot be used; the previous keys stay in use";
       report({ level: "warn", message, data: { file, error: keytab.problem } });
     }
   };
-  const listener = (): void => void changed();
-  // Polled like the certificates, because a file may be replaced through a link.
-  watchFile(file, { interval: LOOK_INTERVAL_MS, persistent: false }, listener);
-  return () => unwatchFile(file, listener);
+  let ended = false;
+  const timer = setTimeout(async () => {
+    await look();
+    if (!ended) timer.refresh();
+  }, intervalMs).unref();
+  return () => {
+    ended = true;
+    clearTimeout(timer);
+  };
 }
