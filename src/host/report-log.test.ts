@@ -48,3 +48,21 @@ test("a message that is repeated too often is only counted", () => {
     "2026-11-22T19:52:39.123Z WARN  garbage i=50\n",
   ]);
 });
+
+test("messages that differ in a client's text are limited too, and hide no others", () => {
+  const { lines, clock, report } = log();
+  for (let i = 0; i < 3000; i++) report({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
+  report({ level: "warn", message: "the leader is lost" });
+  expect(lines).toHaveLength(201);
+  clock.nowMs += 10_000;
+  report({ level: "warn", message: "A client's login is refused: again" });
+  expect(lines[201]).toBe("2026-11-22T19:52:39.123Z WARN  A client's login ... suppressed=2800\n");
+});
+
+test("long messages and values are shortened", () => {
+  const long = "x".repeat(1_000_000);
+  const data = { text: long, list: [long], error: new Error(long), last: 1 };
+  const line = formatReport({ level: "warn", message: long, data }, AT);
+  expect(line.length).toBeLessThan(33_000);
+  expect(line).toContain('x... (1000000 characters)" last=1\n');
+});

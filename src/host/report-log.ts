@@ -13,6 +13,10 @@ const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
  * data cannot fill the disk with log messages.
  */
 const MAX_REPEATS = 20;
+/** The same for messages that begin alike, since the rest may be text that a client or a peer has chosen. */
+const MAX_SIMILAR = 200;
+/** Maximum length of a message, and of each value. A stack trace or a list of servers fits. */
+const MAX_CHARACTERS = 8192;
 const WINDOW_MS = 10_000;
 const MAX_MESSAGES = 1000;
 
@@ -29,40 +33,57 @@ export interface ReportLogOptions {
 }
 
 /**
- * A reporter that writes lines. If a message occurs more than 20 times in 10 s, further ones are only counted, and the
- * count is logged later.
+ * A reporter that writes lines. If a message occurs more than 20 times in 10 s, or its first three words more than 200
+ * times, further ones are only counted, and the count is logged later.
  */
 export function reportLog(options: ReportLogOptions): Reporter {
-  const repeats = new Map<string, Repeats>();
+  const admitsSame = repeatLimit(MAX_REPEATS, options.write);
+  const admitsSimilar = repeatLimit(MAX_SIMILAR, options.write);
   return (report) => {
-    if (LEVELS[report.level] < LEVELS[options.level]) return;
+    const { level } = report;
+    if (LEVELS[level] < LEVELS[options.level]) return;
     const nowMs = options.nowMs();
-    const seen = repeats.get(report.message);
-    if (seen === undefined || nowMs - seen.windowStartMs >= WINDOW_MS) {
-      if (seen !== undefined && seen.count > MAX_REPEATS) {
-        const data = { suppressed: seen.count - MAX_REPEATS };
-        options.write(
-          formatReport({ level: report.level, message: report.message, data }, seen.windowStartMs + WINDOW_MS),
-        );
-      }
-      // Messages are constants with separate data. If one is not, the map must not grow without limit.
-      if (repeats.size >= MAX_MESSAGES) repeats.clear();
-      repeats.set(report.message, { windowStartMs: nowMs, count: 1 });
-    } else if (++seen.count > MAX_REPEATS) return;
-    options.write(formatReport(report, nowMs));
+    const message = shortened(report.message);
+    if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs))
+      options.write(formatReport(report, nowMs));
   };
 }
 
+/** Returns a function that counts a message and tells whether it may be written. */
+function repeatLimit(most: number, write: ReportLogOptions["write"]) {
+  const repeats = new Map<string, Repeats>();
+  return (level: Report["level"], message: string, nowMs: number): boolean => {
+    const seen = repeats.get(message);
+    if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) return ++seen.count <= most;
+    if (seen !== undefined && seen.count > most)
+      write(formatReport({ level, message, data: { suppressed: seen.count - most } }, seen.windowStartMs + WINDOW_MS));
+    if (repeats.size >= MAX_MESSAGES) repeats.clear();
+    repeats.set(message, { windowStartMs: nowMs, count: 1 });
+    return true;
+  };
+}
+
+/** The first three words, without numbers and without what follows a colon. */
+function beginningOf(message: string): string {
+  return `${message.split(" ", 3).join(" ").replace(/:.*/s, "").replace(/\d+/g, "N")} ...`;
+}
+
+function shortened(text: string): string {
+  return text.length <= MAX_CHARACTERS ? text : `${text.slice(0, MAX_CHARACTERS - 32)}... (${text.length} characters)`;
+}
+
 export function formatReport({ level, message, data }: Report, wallMs: number): string {
-  let line = `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ${oneLine(message)}`;
+  let line = `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ${oneLine(shortened(message))}`;
   for (const [key, value] of Object.entries(data ?? {})) line += ` ${key}=${formatValue(value)}`;
   return `${line}\n`;
 }
 
 function formatValue(value: unknown): string {
   if (typeof value === "bigint") return `0x${BigInt.asUintN(64, value).toString(16)}`;
-  if (typeof value === "string" && /^[^\s"=]+$/.test(value)) return escapeControls(value);
-  return escapeControls(JSON.stringify(value instanceof Error ? value.message : value) ?? "undefined");
+  if (value instanceof Error) return escapeControls(JSON.stringify(shortened(value.message)));
+  if (typeof value !== "string") return escapeControls(shortened(JSON.stringify(value) ?? "undefined"));
+  const text = shortened(value);
+  return escapeControls(/^[^\s"=]+$/.test(text) ? text : JSON.stringify(text));
 }
 
 /** A message may contain data from a peer, which must not create additional lines. */
