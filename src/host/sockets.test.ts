@@ -1,5 +1,6 @@
 import dns from "node:dns";
-import { connect } from "node:net";
+import { connect, Socket } from "node:net";
+import { Duplex } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../../model-tests/support/ports.ts";
 import type { Input } from "../boundary/io.ts";
@@ -120,4 +121,30 @@ test("a connection that this server closes while output waits is reported withou
   host.destroy(socket);
   await vi.waitUntil(() => inputs.length > 2);
   expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket }]);
+});
+
+test("a paused connection can be written to after the other side's end, until it is resumed", async () => {
+  const { sockets: host } = sockets();
+  const stream = new Duplex({ allowHalfOpen: false, read: () => {}, write: (_, __, done) => done() });
+  host.join(stream, new Socket());
+  host.pause(1);
+  stream.push(null);
+  stream.read(0);
+  await new Promise(setImmediate);
+  expect([stream.readableEnded, stream.writableEnded]).toEqual([true, false]);
+  host.resume(1);
+  expect(stream.writableEnded).toBe(true);
+});
+
+test("a peer that does not read its election messages is disconnected", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "election", host: "127.0.0.1", number: port! });
+  await vi.waitUntil(() => inputs.length > 0);
+  const client = connect(port!, "127.0.0.1").pause();
+  onTestFinished(() => void client.destroy());
+  await vi.waitUntil(() => inputs.length > 1);
+  for (let i = 0; i < 32; i++) host.write(1, Buffer.alloc(2 ** 20), null);
+  await vi.waitUntil(() => inputs.length > 2);
+  expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket: 1 }]);
 });

@@ -29,6 +29,8 @@ export interface SocketsOptions {
 const BIND_RETRY_MS = 1000;
 /** Number of attempts after which a host name that does not refer to this machine is reported again. */
 const ATTEMPTS_PER_WARNING = 30;
+/** Election messages are answered whether the peer reads or not. A new connection repeats the latest one. */
+const MAX_UNSENT_ELECTION_BYTES = 256 * 1024;
 
 /** A socket stores its own data, and all sockets share the same listeners, because there may be thousands. */
 interface HostSocket extends Duplex {
@@ -37,6 +39,7 @@ interface HostSocket extends Duplex {
   failure: string | undefined;
   /** Whether bytes are copied (encrypted) when they are written. */
   copies: boolean;
+  forElection: boolean;
 }
 
 export class Sockets {
@@ -119,7 +122,7 @@ export class Sockets {
     const socket = this.#options.transports[to].connect(host, port, ready, this.#take);
     const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
     socket.once("close", () => clearTimeout(timer));
-    this.#adopt(id, socket);
+    this.#adopt(id, socket, to);
   }
 
   /** `slab`: the memory that contains `bytes`, to be released when the kernel has accepted them. */
@@ -129,8 +132,10 @@ export class Sockets {
       slab?.release();
       return;
     }
-    if (slab === null) socket.write(bytes);
-    else if (socket.writableLength > 0) {
+    if (slab === null) {
+      if ((socket as HostSocket).forElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) this.destroy(id);
+      else socket.write(bytes);
+    } else if (socket.writableLength > 0) {
       // Earlier output still waits, perhaps because the peer does not read: a few bytes must not keep a whole slab.
       if (bytes.length > slab.memory.length / 2) socket.write(bytes, slab.release);
       else {
@@ -172,11 +177,19 @@ export class Sockets {
   }
 
   pause(id: SocketId): void {
-    this.#sockets.get(id)?.pause();
+    const socket = this.#sockets.get(id);
+    if (socket === undefined) return;
+    // TLS notices the other side's end even during a pause. It must not end the output before reading continues.
+    socket.allowHalfOpen = true;
+    socket.pause();
   }
 
   resume(id: SocketId): void {
-    this.#sockets.get(id)?.resume();
+    const socket = this.#sockets.get(id);
+    if (socket === undefined) return;
+    socket.allowHalfOpen = false;
+    if (socket.readableEnded) socket.end();
+    socket.resume();
   }
 
   closeAll(): void {
@@ -198,16 +211,17 @@ export class Sockets {
   #accepted(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): SocketId {
     const id = this.#nextAccepted;
     this.#nextAccepted += 2;
-    this.#adopt(id, stream);
+    this.#adopt(id, stream, port);
     const remote = { host: plainAddress(carrier.remoteAddress ?? ""), port: carrier.remotePort ?? 0 };
     this.#deliver({ type: "SOCKET_ACCEPTED", socket: id, port, remote, tls });
     return id;
   }
 
-  #adopt(id: SocketId, socket: Duplex): void {
+  #adopt(id: SocketId, socket: Duplex, port: ListenPort): void {
     const known = socket as HostSocket;
     known.hostId = id;
     known.failure = undefined;
+    known.forElection = port === "election";
     known.copies = "encrypted" in socket;
     this.#sockets.set(id, socket);
     socket.on("error", noteFailure).on("close", this.#closed);
