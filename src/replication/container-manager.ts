@@ -3,22 +3,42 @@
  * for their time to live. The primary checks them regularly and submits a deleteContainer for each; prepare checks the
  * conditions again (ContainerManager).
  */
+import type { Znode } from "../store/znode-records.ts";
 import type { Database } from "../tree/database.ts";
 
 /** ContainerManager.maxPerMinute: limits the rate, so that a large clean-up does not slow down clients. */
 const MAX_PER_MINUTE = 10_000;
+/** A check that finds more continues at the next tick, because clients wait while the deletes are prepared. */
+const MAX_PER_TICK = 1000;
+const MAX_CHARACTERS_PER_TICK = 2 ** 20;
 
-/** Paths to remove. `wallMs`: the present time, comparable with mtime. `sinceMs`: time since the last check. */
-export function removable(database: Database, wallMs: number, sinceMs: number): string[] {
+/** How many nodes a check may remove. `sinceMs`: time since the last check. */
+export function allowedRemovals(sinceMs: number): number {
+  return Math.max(1, Math.floor((MAX_PER_MINUTE * sinceMs) / 60_000));
+}
+
+/**
+ * Paths to remove in this tick, and how many of the `allowed` are left for the next; 0 if the check is complete.
+ * `wallMs`: the present time, comparable with mtime.
+ */
+export function removable(database: Database, wallMs: number, allowed: number): { paths: string[]; left: number } {
   const { tree } = database;
-  const most = Math.max(1, Math.floor((MAX_PER_MINUTE * sinceMs) / 60_000));
+  const most = Math.min(allowed, MAX_PER_TICK);
   const paths: string[] = [];
+  let characters = 0;
+  const isFull = (): boolean => paths.length >= most || characters >= MAX_CHARACTERS_PER_TICK;
+  const addIfEmpty = (node: Znode): void => {
+    if (tree.numChildren(node) > 0) return;
+    const path = tree.path(node);
+    paths.push(path);
+    characters += path.length;
+  };
   database.forEachContainer((node) => {
     // A container that never had a child may still be in preparation.
-    if (tree.numChildren(node) === 0 && tree.cversion(node) > 0) paths.push(tree.path(node));
+    if (!isFull() && tree.cversion(node) > 0) addIfEmpty(node);
   });
   database.forEachTtl((node, ttlMs) => {
-    if (tree.numChildren(node) === 0 && wallMs - tree.mtime(node) > ttlMs) paths.push(tree.path(node));
+    if (!isFull() && wallMs - tree.mtime(node) > ttlMs) addIfEmpty(node);
   });
-  return paths.slice(0, most);
+  return { paths, left: isFull() ? allowed - paths.length : 0 };
 }

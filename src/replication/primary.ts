@@ -13,7 +13,7 @@ import { Prepare, type Reconfigure } from "../serving/prepare.ts";
 import type { ServingConfig } from "../serving/serving-config.ts";
 import type { Upstream, WriteRequest } from "../serving/upstream.ts";
 import { SessionTracker } from "../session/session-tracker.ts";
-import { removable } from "./container-manager.ts";
+import { allowedRemovals, removable } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
 import { LeadershipProof } from "./leadership-proof.ts";
 import type { Replica } from "./replica.ts";
@@ -52,6 +52,8 @@ export class Primary implements Upstream {
   readonly #leadership: Leadership;
   readonly #prepare: Prepare;
   #containersCheckedMs: number;
+  /** How many more nodes the present check of containers may remove. */
+  #removalsLeft = 0;
   /** Requests that wait for the next leader, or for the end of a failed hand-over; null if there is no reason to wait. */
   #held: WriteRequest[] | null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
@@ -178,9 +180,14 @@ export class Primary implements Upstream {
   #removeContainers(nowMs: number): void {
     const { replica, environment, containerCheckIntervalMs, self } = this.#options;
     const sinceMs = nowMs - this.#containersCheckedMs;
-    if (sinceMs < containerCheckIntervalMs) return;
-    this.#containersCheckedMs = nowMs;
-    for (const path of removable(replica.database, environment.wallMs(), sinceMs)) {
+    if (sinceMs >= containerCheckIntervalMs) {
+      this.#containersCheckedMs = nowMs;
+      this.#removalsLeft = allowedRemovals(sinceMs);
+    }
+    if (this.#removalsLeft === 0) return;
+    const { paths, left } = removable(replica.database, environment.wallMs(), this.#removalsLeft);
+    this.#removalsLeft = left;
+    for (const path of paths) {
       const body = new JuteWriter(4 + path.length);
       body.ustring(path);
       this.submit({
