@@ -16,6 +16,9 @@ export interface ServerAddress {
   readonly others: readonly Endpoint[];
 }
 
+/** Far more than an ensemble has. A peer could otherwise add new servers with every message. */
+const MAX_LISTED = 1024;
+
 export class AddressBook {
   readonly #membership: () => Membership;
   /** From the lists of other servers. */
@@ -51,7 +54,8 @@ export class AddressBook {
   /** Adds the addresses in the list of another member. */
   heard({ servers, version }: Membership): void {
     for (const server of servers)
-      if (wildcardAsNull(server.host) !== null) this.#listed.set(server.id, { server, version });
+      if (wildcardAsNull(server.host) !== null && (this.#listed.size < MAX_LISTED || this.#listed.has(server.id)))
+        this.#listed.set(server.id, { server, version });
   }
 
   /**

@@ -36,7 +36,8 @@ export function parseMembership(text: string): Membership | null {
   let version = 0;
   for (const line of text.split("\n")) {
     if (line.trim() === "" || line.startsWith("#")) continue;
-    const match = /^\s*(?:(server|group|weight)\.(\d{1,9})|version)\s*=\s*(.*?)\s*$/.exec(line);
+    // Peers send this text. If two parts of the pattern could match the same blanks, a line could take minutes.
+    const match = /^(?:(server|group|weight)\.(\d{1,9})|version)\s*=\s*(\S.*)?$/.exec(line.trim());
     if (match === null) return null;
     const [, kind, number = "", value = ""] = match;
     const id = Number(number) as ServerId;

@@ -128,3 +128,19 @@ test("a channel that the other side closes at once is not opened endlessly", () 
   it.closed(102);
   expect(opened()).toBe(4);
 });
+
+test("invalid messages and long server lists count towards a peer's limit", () => {
+  const writer = new JuteWriter();
+  writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "x".repeat(60_000) });
+  for (const [message, allowed] of [
+    [Buffer.from([0, 0, 0, 1, 0]), 1000],
+    [writer.take(), 8],
+  ] as const) {
+    const { it, done } = channels(2);
+    it.accepted(1, "10.0.0.9:40000");
+    it.data(1, Buffer.concat([introduction(3), ...Array(allowed).fill(message)]));
+    expect(done).toEqual(["up 3"]);
+    it.data(1, message);
+    expect(done).toEqual(["up 3", "destroy 1", "down 3"]);
+  }
+});

@@ -80,6 +80,8 @@ type Side =
  * answered, even if the peer does not read the answers.
  */
 const MESSAGES_PER_SECOND = 1000;
+/** A long server list counts as several messages, because it has to be parsed. */
+const LIST_CHARACTERS_PER_MESSAGE = 512;
 
 /**
  * A peer may close each channel as soon as it is open: it rejects this server's certificate, or another server has the
@@ -179,13 +181,17 @@ export class ElectionChannels {
         if (message.type === "INITIAL_MESSAGE") {
           if (!this.#introduced(socket, side, message.initial)) return;
         } else if (message.type === "MALFORMED") {
+          if (side.peer !== null) this.#count(side.peer, 1);
           this.#options.report({
             level: "warn",
             message: "an invalid election message was ignored",
             data: { from: side.peer, address: side.address, reason: message.error.message },
           });
         } else if (side.peer !== null) {
-          this.#count(side.peer);
+          this.#count(
+            side.peer,
+            1 + Math.floor((message.notification.config?.length ?? 0) / LIST_CHARACTERS_PER_MESSAGE),
+          );
           const wrong = this.#options.notified(side.peer, message.notification);
           if (wrong !== null) throw new JuteError("OUT_OF_RANGE", wrong, 0);
         }
@@ -204,13 +210,13 @@ export class ElectionChannels {
     }
   }
 
-  #count(peer: ServerId): void {
+  #count(peer: ServerId, messages: number): void {
     const nowMs = this.#options.nowMs();
     if (nowMs - this.#countedFromMs >= 1000) {
       this.#countedFromMs = nowMs;
       this.#counts.clear();
     }
-    const count = (this.#counts.get(peer) ?? 0) + 1;
+    const count = (this.#counts.get(peer) ?? 0) + messages;
     this.#counts.set(peer, count);
     if (count > MESSAGES_PER_SECOND) throw new JuteError("OUT_OF_RANGE", `${count} messages within a second`, count);
   }

@@ -10,16 +10,12 @@ import { LearnerHandler } from "./learner-handler.ts";
 const EPOCH = 1 as Epoch;
 const nothing = (): void => {};
 
-/**
- * The leader's handler for follower 2. The epoch has an empty initial history, which not all followers have
- * acknowledged yet.
- */
-function synchronized() {
+function connected(unexpected: (message: string) => void) {
   const caughtUpTo: Zxid[] = [];
   const charts = new ChartRunners({
     timer: nothing,
     stepped: nothing,
-    unexpected: (chart, state, event) => expect.fail(`${chart} does not expect ${event} in ${state}`),
+    unexpected: (chart, state, event) => unexpected(`${chart} does not expect ${event} in ${state}`),
   });
   const test = new TestRoleWorld({ charts });
   const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.world, {
@@ -38,9 +34,18 @@ function synchronized() {
     writeQuorumPacket(writer, type, zxid, data);
     handler.data(writer.take());
   };
+  handler.chart.start();
+  return { handler, hear, caughtUpTo };
+}
+
+/**
+ * The leader's handler for follower 2. The epoch has an empty initial history, which not all followers have
+ * acknowledged yet.
+ */
+function synchronized() {
+  const { handler, hear, caughtUpTo } = connected(expect.fail);
   const info = new JuteWriter();
   LearnerInfo.write(info, { serverid: 2 as ServerId, protocolVersion: 0x10000, configVersion: 0 });
-  handler.chart.start();
   hear(PacketType.FOLLOWERINFO, 0, info.take());
   hear(PacketType.ACKEPOCH, 0, Buffer.alloc(4));
   hear(PacketType.ACK, makeZxid(EPOCH, 0));
@@ -66,4 +71,10 @@ test("answers to pings before UPTODATE are not required", () => {
   handler.ping(makeZxid(EPOCH, 0));
   hear(PacketType.PING, makeZxid(EPOCH, 0));
   expect(handler.pingsAnswered).toBe(handler.pingsSent);
+});
+
+test("many packets end a connection during the handshake, but not after it", () => {
+  const peers = [connected(nothing), synchronized()];
+  for (const { hear } of peers) for (let i = 0; i < 17; i++) hear(PacketType.PING, 0);
+  expect(peers.map(({ handler }) => handler.chart.done)).toEqual([true, false]);
 });

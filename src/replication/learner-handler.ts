@@ -113,6 +113,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     try {
       for (let packet = this.link.incoming.next(); packet !== null; packet = this.link.incoming.next()) {
         this.link.traffic.received++;
+        if (this.chart.hot.ACK === undefined && this.#sendsTooEarly())
+          return this.refuse("it sends packets that do not belong to the handshake");
         if (packet.type === PacketType.REQUEST) this.link.traffic.requests++;
         this.packet(packet);
         if (this.chart.done) return;
@@ -124,6 +126,11 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       this.tellAcked();
       this.chart.send({ type: "BAD_PACKET", reason: `unreadable packet: ${error.message}` });
     }
+  }
+
+  /** Each of these packets costs a step of the chart interpreter, and anybody can send them. */
+  #sendsTooEarly(): boolean {
+    return this.link.traffic.received > MAX_HANDSHAKE_PACKETS && HANDSHAKE.some((state) => this.chart.matches(state));
   }
 
   closed(reason: string): void {
@@ -264,5 +271,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
 /** Before a learner has acknowledged a history, it sends only short packets. */
 const MAX_GREETING_BYTES = 4096;
+const HANDSHAKE = ["awaitingInfo", "awaitingEpoch", "awaitingAckEpoch", "awaitingSynchronization"] as const;
+/** A learner sends two packets in these states. */
+const MAX_HANDSHAKE_PACKETS = 16;
 /** sid, protocol version, configuration version. */
 const LEARNER_INFO_BYTES = 20;

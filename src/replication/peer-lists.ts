@@ -8,6 +8,9 @@ import type { Reporter } from "../boundary/environment.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import { differences, parseMembership, quorumOf } from "../membership/membership.ts";
 
+/** Enough for 255 servers. Parsing the 512 KB that fit into a message would delay clients. */
+const MAX_LIST_CHARACTERS = 65_536;
+
 interface PeerList {
   readonly text: string;
   readonly ours: string;
@@ -40,7 +43,7 @@ export class PeerLists {
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
     const { current, addresses } = this.#membership;
-    const theirs = parseMembership(text);
+    const theirs = text.length > MAX_LIST_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
       this.#report({ level: "warn", message: "a server sent a server list that cannot be read", data: { from, text } });
       return null;
