@@ -37,3 +37,9 @@ test("the number of namespaces is limited", () => {
   ]);
   expect(counts.at(-1)).toEqual([OTHER_NAMESPACES, 4 * MOST_NAMESPACES]);
 });
+
+test("a very long name is counted with the others", () => {
+  const sizes = new NamespaceSizes();
+  for (const length of [255, 256]) sizes.add(`/${"x".repeat(length)}/a`, 1);
+  expect(Array.from(sizes.entries(), ([name]) => name)).toEqual(["x".repeat(255), OTHER_NAMESPACES]);
+});

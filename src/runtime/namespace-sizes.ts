@@ -3,6 +3,8 @@ import { Distribution } from "./series.ts";
 
 /** Further namespaces are counted together, because clients decide how many there are. */
 export const MOST_NAMESPACES = 100;
+/** Longer names are counted with the further ones, because each is printed five times in every `mntr`. */
+const MOST_NAME_CHARACTERS = 255;
 /** No node can have this name. */
 export const OTHER_NAMESPACES = "/other";
 
@@ -18,7 +20,7 @@ export class NamespaceSizes {
       if (path.length < 2) return;
       const end = path.indexOf("/", 1);
       const name = end < 0 ? path.slice(1) : path.slice(1, end);
-      this.#last = this.#sizesOf(name);
+      this.#last = this.#sizesOf(name.length > MOST_NAME_CHARACTERS ? OTHER_NAMESPACES : name);
       this.#lastPrefix = `/${name}/`;
     }
     this.#last.add(size);
@@ -37,7 +39,8 @@ export class NamespaceSizes {
     if (known !== undefined) return known;
     if (this.#byName.size >= MOST_NAMESPACES && name !== OTHER_NAMESPACES) return this.#sizesOf(OTHER_NAMESPACES);
     const sizes = new Distribution();
-    this.#byName.set(name, sizes);
+    // A copy, because a slice of a string keeps the whole path in memory.
+    this.#byName.set([...name].join(""), sizes);
     return sizes;
   }
 }
