@@ -13,6 +13,8 @@ export class OwnedNodes {
   #firstContainer = NO_NODE;
   #firstTtl = NO_NODE;
   #ephemerals = 0;
+  /** The next node of each running `nodesOf`. */
+  readonly #cursors = new Set<{ node: Znode }>();
 
   constructor(store: ZnodeStore, extendedTypes: boolean) {
     this.#store = store;
@@ -34,6 +36,20 @@ export class OwnedNodes {
 
   next(node: Znode): Znode {
     return this.#store.word(node, NEXT_OWNED) as Znode;
+  }
+
+  /** The tree may change between two nodes. An iteration that has begun must be finished or closed. */
+  *nodesOf(session: bigint): Generator<Znode> {
+    const cursor = { node: this.firstOf(session) };
+    this.#cursors.add(cursor);
+    try {
+      for (let { node } = cursor; node !== NO_NODE; node = cursor.node) {
+        cursor.node = this.next(node);
+        yield node;
+      }
+    } finally {
+      this.#cursors.delete(cursor);
+    }
   }
 
   /** Adds a node whose OWNER is set. */
@@ -64,6 +80,7 @@ export class OwnedNodes {
     if (kind === "persistent") return;
     if (kind === "ephemeral") this.#ephemerals--;
     const next = this.next(node);
+    if (this.#cursors.size > 0) for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
     const previous = this.#store.word(node, PREVIOUS_OWNED) as Znode;
     if (next !== NO_NODE) this.#store.setWord(next, PREVIOUS_OWNED, previous);
     if (previous !== NO_NODE) this.#store.setWord(previous, NEXT_OWNED, next);
@@ -85,6 +102,7 @@ export class OwnedNodes {
 
   /** Called when the tree was emptied. */
   reset(): void {
+    for (const cursor of this.#cursors) cursor.node = NO_NODE;
     this.#bySession.clear();
     this.#firstContainer = NO_NODE;
     this.#firstTtl = NO_NODE;

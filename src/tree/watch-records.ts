@@ -115,6 +115,20 @@ export class WatchRecords<W extends object> {
     for (const [path, number] of this.#numberOfPath) yield [path, this.#firstOfPath[number]!];
   }
 
+  /** Number of paths or watchers that have a record with one of these bits. Takes a few ms per million records. */
+  countDistinct(what: "paths" | "watchers", mask: number): number {
+    const words = this.#words;
+    const field = what === "paths" ? PATH : WATCHER;
+    const seen = new Uint8Array(this.#records);
+    let count = 0;
+    for (let at = 0; at < this.#records << RECORD_BITS; at += 1 << RECORD_BITS) {
+      if ((words[at + BITS]! & mask) === 0 || seen[words[at + field]!] === 1) continue;
+      seen[words[at + field]!] = 1;
+      count++;
+    }
+    return count;
+  }
+
   /** 0 if there is none. */
   find(watcher: W, path: string): number {
     const watcherNumber = this.#numberOfWatcher.get(watcher);

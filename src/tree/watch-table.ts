@@ -155,7 +155,11 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return this.#dataWatches;
   }
 
-  /** Watched paths with the watchers of their data. Do not change the table while iterating. */
+  countWithDataWatches(what: "paths" | "watchers"): number {
+    return this.#records.countDistinct(what, DATA_TABLE);
+  }
+
+  /** Watched paths with the watchers of their data. The table may change between two paths. */
   *dataWatchersByPath(): Generator<readonly [string, readonly W[]]> {
     const records = this.#records;
     for (const [path, first] of records.paths()) {
@@ -170,11 +174,14 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** Paths on which this watcher has data watches, in the order of registration. */
   dataWatchesOf(watcher: W): string[] {
     const records = this.#records;
-    const paths: string[] = [];
-    for (let record = records.firstOfWatcher(watcher); record !== 0; record = records.nextOfWatcher(record)) {
-      if ((records.bits(record) & DATA_TABLE) !== 0) paths.push(records.path(record));
-    }
-    return paths.reverse();
+    const first = records.firstOfWatcher(watcher);
+    let count = 0;
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at)) count += one(records.bits(at) & DATA_TABLE);
+    // A growing array would leave twice its size as garbage.
+    const paths = new Array<string>(count);
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at))
+      if ((records.bits(at) & DATA_TABLE) !== 0) paths[--count] = records.path(at);
+    return paths;
   }
 
   /** Removes all watches. */
