@@ -22,7 +22,8 @@ interface Renderings<R> {
   readonly names?: readonly string[];
   readonly json?: (record: R) => JsonObject;
   readonly word?: string;
-  readonly text?: (record: R) => string;
+  /** A text that can be long is given in short pieces, between which the server may do other work. */
+  readonly text?: (record: R) => string | Iterable<string>;
   /** Which formats are available while the server does not serve clients; by default none. */
   readonly whileNotServing?: "words" | "all";
 }
@@ -41,7 +42,7 @@ export interface Command {
   readonly names: readonly string[];
   readonly word: string | null;
   readonly whileNotServing: "words" | "all" | null;
-  readonly text: (server: OperatedServer, args: Arguments) => string;
+  readonly text: (server: OperatedServer, args: Arguments) => string | Iterable<string>;
   readonly json: (server: OperatedServer, args: Arguments) => JsonObject;
 }
 

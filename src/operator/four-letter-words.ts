@@ -32,23 +32,33 @@ export class FourLetterWords {
   /**
    * @param word the first four bytes as latin1
    * @param rest the bytes after them
-   * @returns the answer, after which the connection is closed; null if the bytes are no such word, but the length of a
+   * @returns the answer, which is computed while it is read; null if the bytes are no such word, but the length of a
    * frame
    */
-  answer(word: string, rest: Buffer): string | null {
-    if (word === TELNET_CLOSE) return "";
+  pieces(word: string, rest: Buffer): Iterable<string> | null {
+    if (word === TELNET_CLOSE) return [];
     const command = WORDS.get(word);
     if (command === undefined) return null;
-    if (!this.#enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;
-    if (command.whileNotServing === null && this.#server.view.mode() === null) return NOT_SERVING;
-    return command.text(this.#server, argumentsIn(rest));
+    if (!this.#enabled.has(word)) return [`${word} is not executed because it is not in the whitelist.\n`];
+    return this.#run(command, argumentsIn(rest));
+  }
+
+  /** The whole answer at once. */
+  answer(word: string, rest: Buffer): string | null {
+    const pieces = this.pieces(word, rest);
+    return pieces === null ? null : [...pieces].join("");
+  }
+
+  *#run(command: Command, args: Arguments): Generator<string> {
+    const refused = command.whileNotServing === null && this.#server.view.mode() === null;
+    const text = refused ? NOT_SERVING : command.text(this.#server, args);
+    yield* typeof text === "string" ? [text] : text;
   }
 }
 
 /** Only stmk has an argument: a long after the word. */
 function argumentsIn(rest: Buffer): Arguments {
-  return (name) => {
-    if (name !== "traceMask") return undefined;
-    return String(rest.length >= 8 ? rest.readBigInt64BE(0) : 0n);
-  };
+  // The bytes are no longer valid when the command runs.
+  const mask = String(rest.length >= 8 ? rest.readBigInt64BE(0) : 0n);
+  return (name) => (name === "traceMask" ? mask : undefined);
 }

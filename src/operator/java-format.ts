@@ -96,11 +96,29 @@ export function connectionLine(connection: ConnectionView, full: boolean, memory
 }
 
 /**
- * Joins a heading and further lines, which are indented by a tab. Control characters are escaped, because the lines may
+ * Yields a heading and further lines, which are indented by a tab. Control characters are escaped, because the lines may
  * contain paths that clients have chosen.
  */
-export function indented(head: string, lines: Iterable<string>): string {
-  let text = `${escapeControls(head)}\n`;
-  for (const line of lines) text += `\t${escapeControls(line)}\n`;
-  return text;
+export function* indented(head: string, lines: Iterable<string>): Generator<string> {
+  yield* escaped("", head, "\n");
+  for (const line of lines) yield* escaped("\t", line, "\n");
+}
+
+/** Escaping a name of a million control characters at once would take too long. */
+const PIECE_CHARACTERS = 8192;
+
+/** Yields `text` in pieces with its control characters escaped, between `before` and `after`. */
+export function escaped(before: string, text: string, after: string): Iterable<string> {
+  return text.length <= PIECE_CHARACTERS ? [before + escapeControls(text) + after] : escapedLong(before, text, after);
+}
+
+function* escapedLong(before: string, text: string, after: string): Generator<string> {
+  yield before;
+  for (let from = 0, to = 0; from < text.length; from = to) {
+    to = from + PIECE_CHARACTERS;
+    // The halves of a surrogate pair must be encoded together.
+    if ((text.codePointAt(to - 1) ?? 0) > 0xffff) to++;
+    yield escapeControls(text.slice(from, to));
+  }
+  yield after;
 }

@@ -3,8 +3,7 @@
  * JSON.stringify is not sufficient, because session ids and zxids need all 64 bits and Java prints whole doubles with a
  * decimal point.
  */
-import { escapeControls } from "../runtime/escape-controls.ts";
-import { javaDouble } from "./java-format.ts";
+import { escaped, javaDouble } from "./java-format.ts";
 
 /** A double, which is printed as `2.0` instead of `2`. */
 export class Double {
@@ -32,15 +31,12 @@ export type Json = string | number | bigint | boolean | null | Double | Members 
 
 /** Yields short strings, so that the sender of a long answer can pause in between. There is no newline at the end. */
 export function* printJson(value: Json, indent = "\n"): Generator<string> {
-  if (value === null || typeof value !== "object") yield typeof value === "string" ? text(value) : `${value}`;
+  // JSON does not escape some control characters that terminals interpret.
+  if (typeof value === "string") yield* escaped("", JSON.stringify(value), "");
+  else if (value === null || typeof value !== "object") yield `${value}`;
   else if (value instanceof Double) yield javaDouble(value.value);
   else if (isArray(value)) yield* printArray(value, indent);
   else yield* printObject(value instanceof Members ? value.entries : Object.entries(value), indent);
-}
-
-/** JSON does not escape some control characters that terminals interpret. */
-function text(value: string): string {
-  return escapeControls(JSON.stringify(value));
 }
 
 function isArray(value: object): value is Iterable<Json> {
@@ -62,7 +58,7 @@ function* printObject(entries: Iterable<readonly [string, Json]>, indent: string
   const deeper = `${indent}  `;
   let first = true;
   for (const [key, value] of entries) {
-    yield `${first ? "{" : ","}${deeper}${text(key)} : `;
+    yield* escaped(`${first ? "{" : ","}${deeper}`, JSON.stringify(key), " : ");
     first = false;
     yield* printJson(value, deeper);
   }

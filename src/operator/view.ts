@@ -55,7 +55,7 @@ export interface ServerView {
   approximateDataSize(): number;
   /** Digests of the tree at every 128th zxid, oldest first, as two 32-bit halves. */
   digestHistory(): Iterable<{ readonly zxid: Zxid; readonly hi: number; readonly lo: number }>;
-  /** Paths of ephemeral znodes by session. */
+  /** Sessions that own ephemeral znodes, with their paths. */
   ephemerals(): Iterable<readonly [SessionId, Iterable<string>]>;
   /** All client connections of this server, including those without a session. */
   connections(): Iterable<ConnectionView>;

@@ -94,7 +94,7 @@ function viewOf(
     approximateDataSize: () => database.approximateDataSize,
     digestHistory: () => database.digestHistory(),
     ephemerals: function* () {
-      for (const owner of database.ephemeralOwners()) yield [owner, database.ephemeralsOf(owner)] as const;
+      for (const owner of database.ephemeralOwners()) yield [owner, ephemeralPaths(server, owner)] as const;
     },
     connections: () => service.connections(),
     connectionCount: () => service.connectionCount,
@@ -118,6 +118,10 @@ function viewOf(
     traceMask,
     observedServerId: () => (peer.matches("observing") ? member.learnsFrom : null),
   };
+}
+
+function* ephemeralPaths({ database }: Server, owner: SessionId): Generator<string> {
+  for (const node of database.owned.nodesOf(owner)) yield database.tree.path(node);
 }
 
 /** The server's mode as in the four-letter words; null while it does not serve. */
@@ -158,22 +162,16 @@ function sessionsView(server: Server): SessionsView {
 
 function watchesView(server: Server): WatchesView {
   const { watches } = server.service;
-  const bySession = (): Set<ClientConnection> => {
-    const watchers = new Set<ClientConnection>();
-    for (const [, set] of watches.dataWatchersByPath()) for (const watcher of set) watchers.add(watcher);
-    return watchers;
-  };
   return {
     watchCount: () => watches.watchCount,
     dataWatchCount: () => watches.dataWatchCount,
-    dataWatchingSessions: () => bySession().size,
-    dataWatchedPaths: () => {
-      let paths = 0;
-      for (const _ of watches.dataWatchersByPath()) paths++;
-      return paths;
-    },
+    dataWatchingSessions: () => watches.countWithDataWatches("watchers"),
+    dataWatchedPaths: () => watches.countWithDataWatches("paths"),
     dataWatchesByPath: function* () {
+      // Paths that are watched meanwhile are added at the end, so the list of a busy server might never end.
+      let left = watches.countWithDataWatches("paths");
       for (const [path, watchers] of watches.dataWatchersByPath()) {
+        if (left-- === 0) return;
         yield [path, watchers.map((watcher: ConnectionView) => watcher.sessionId)] as const;
       }
     },

@@ -117,7 +117,7 @@ export class Server implements OperatedServer {
       audit: this.#audit,
       fourLetterWord: (word, rest) => {
         words ??= new FourLetterWords(this);
-        return words.answer(word, rest);
+        return words.pieces(word, rest);
       },
     });
     const committedLog = new CommittedLog(config.commitLogCount);

@@ -28,7 +28,7 @@ export interface ClientServiceOptions extends ServingOptions {
   readonly cryptography: Cryptography;
   readonly report: Reporter;
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
-  readonly fourLetterWord: (word: string, rest: Buffer) => string | null;
+  readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
 /** A timer whose only purpose is to cause another turn. */
@@ -191,6 +191,7 @@ export class ClientService {
     const nowMs = this.#options.environment.monotonicMs();
     if (nowMs > this.#sessionsWaitMs) this.#dropAll();
     else if (nowMs > this.#newcomersWaitMs) this.#dropNewcomers();
+    if (this.#openings.words.endTurn(nowMs, effects)) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
     if (this.#notifications.overflowed.length > 0) this.#closeOverflowed();
     // Nothing else may cause another turn: a client with many requests is not read, and waits for its answers.
     if (this.#requests.endTurn(this.#heard)) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });

@@ -9,6 +9,7 @@ import type { Connections } from "./connections.ts";
 import { judgeConnectRequest, type ReadOnlyByte, writeConnectResponse, writeSessionRefusal } from "./handshake.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
+import { WordAnswers } from "./word-answers.ts";
 
 /** A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use much memory. */
 export const MAX_FIRST_FRAME_BYTES = 1024;
@@ -19,11 +20,12 @@ const TELNET_INTERRUPT = 0xfff4fffd;
 const TLS_HANDSHAKE = 0x1603;
 
 export interface OpeningsOptions extends ServingOptions {
-  readonly fourLetterWord: (word: string, rest: Buffer) => string | null;
+  readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
 /** Handles a connection's first bytes: a four-letter word, or the request for a new or existing session. */
 export class Openings {
+  readonly words: WordAnswers;
   readonly #options: OpeningsOptions;
   readonly #connections: Connections;
   readonly #throttle: ConnectionThrottle;
@@ -35,6 +37,7 @@ export class Openings {
   constructor(options: OpeningsOptions, connections: Connections) {
     this.#options = options;
     this.#connections = connections;
+    this.words = new WordAnswers(connections);
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 
@@ -64,6 +67,7 @@ export class Openings {
 
   /** Four-letter words are handled first, and are answered even if clients are not served. */
   greet(connection: ClientConnection, chunk: Buffer): void {
+    if (this.words.has(connection)) return;
     const bytes = connection.opening === null ? chunk : Buffer.concat([connection.opening, chunk]);
     if (bytes.length < 4) {
       // The chunk is valid only during the call, so the bytes are copied.
@@ -71,16 +75,15 @@ export class Openings {
       return;
     }
     connection.opening = null;
-    connection.greeted = true;
     if (bytes.readUInt32BE(0) === TELNET_INTERRUPT)
       return this.#connections.drop(connection, "telnet was interrupted", "debug");
     const answer = isWord(bytes)
       ? this.#options.fourLetterWord(bytes.toString("latin1", 0, 4), bytes.subarray(4))
       : null;
+    connection.greeted = answer === null;
     if (answer === null) return connection.decoder.push(bytes);
     this.#options.counters.packetsReceived++;
-    connection.output().raw(Buffer.from(answer));
-    this.#connections.step(connection, "WORD_ANSWERED");
+    this.words.add(connection, answer);
   }
 
   takeFirstFrame(connection: ClientConnection): void {

@@ -114,10 +114,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
       { zxid: 0x80 as Zxid, hi: 0, lo: 4061445261 },
       { zxid: 0x100 as Zxid, hi: 0xffffffff, lo: 0xfffffffe },
     ],
-    ephemerals: () => [
-      [A, ["/a/e", "/a/f"]],
-      [B, []],
-    ],
+    ephemerals: () => [[A, ["/a/e", "/a/f"]]],
     connections: () => connections.map((each) => each.view),
     connectionCount: () => connections.length,
     clientMemory: {

@@ -33,14 +33,14 @@ const dump = question({
   names: ["dump"],
   word: "dump",
   run: dumped,
-  text: (record) => {
-    const ephemerals = Array.from(record.ephemerals, ([session, paths]) => [session, [...paths]] as const).filter(
-      ([, paths]) => paths.length > 0,
-    );
-    let text = `SessionTracker dump:\n${sessionText(record)}ephemeral nodes dump:\n`;
-    text += `Sessions with Ephemerals (${ephemerals.length}):\n`;
-    for (const [session, paths] of ephemerals) text += indented(`${formatSessionId(session)}:`, paths);
-    return `${text}Connections dump:\n${connectionText(record)}`;
+  *text(record) {
+    yield "SessionTracker dump:\n";
+    yield* sessionText(record);
+    const ephemerals = [...record.ephemerals];
+    yield `ephemeral nodes dump:\nSessions with Ephemerals (${ephemerals.length}):\n`;
+    for (const [session, paths] of ephemerals) yield* indented(`${formatSessionId(session)}:`, paths);
+    yield "Connections dump:\n";
+    yield* connectionText(record);
   },
   json: ({ buckets, ephemerals }) => ({
     expiry_time_to_session_ids: new Members(bucketsJson(buckets ?? [])),
@@ -64,31 +64,30 @@ function dumped(view: ServerView): Dump {
   };
 }
 
-function sessionText({ buckets, sessionCount, sessions }: Dump): string {
+function* sessionText({ buckets, sessionCount, sessions }: Dump): Generator<string> {
   if (buckets === null) {
-    let text = `Global Sessions(${sessionCount}):\n`;
-    for (const [session, timeoutMs] of sessions) text += `${formatSessionId(session)}\t${timeoutMs}ms\n`;
-    return text;
+    yield `Global Sessions(${sessionCount}):\n`;
+    for (const [session, timeoutMs] of [...sessions]) yield `${formatSessionId(session)}\t${timeoutMs}ms\n`;
+    return;
   }
-  let text = `Session Sets (${buckets.length})/(${sessionCount}):\n`;
+  yield `Session Sets (${buckets.length})/(${sessionCount}):\n`;
   for (const bucket of buckets) {
     const ids = Array.from(bucket.sessions, formatSessionId);
-    text += indented(`${ids.length} expire at ${javaDate(bucket.expiresAtWallMs)}:`, ids);
+    yield* indented(`${ids.length} expire at ${javaDate(bucket.expiresAtWallMs)}:`, ids);
   }
-  return text;
 }
 
 /**
  * Apache lists connections by a separate expiry time; here, a connection expires with its session, so there is one set.
  */
-function connectionText({ connections, wallMs }: Dump): string {
+function* connectionText({ connections, wallMs }: Dump): Generator<string> {
   const lines = Array.from(
     connections,
     ({ remote, sessionId }) => `ip: /${remote.host}:${remote.port} sessionId: ${formatSessionId(sessionId)}`,
   );
   const sets = lines.length === 0 ? 0 : 1;
-  const set = sets === 0 ? "" : indented(`${lines.length} expire at ${javaDate(wallMs)}:`, lines);
-  return `Connections Sets (${sets})/(${lines.length}):\n${set}`;
+  yield `Connections Sets (${sets})/(${lines.length}):\n`;
+  if (sets > 0) yield* indented(`${lines.length} expire at ${javaDate(wallMs)}:`, lines);
 }
 
 function* bucketsJson(buckets: readonly Bucket[]): Generator<readonly [string, Json]> {
@@ -99,10 +98,7 @@ function* bucketsJson(buckets: readonly Bucket[]): Generator<readonly [string, J
 function* ephemeralsJson(
   ephemerals: Iterable<readonly [SessionId, Iterable<string>]>,
 ): Generator<readonly [string, Json]> {
-  for (const [session, paths] of ephemerals) {
-    const list = [...paths];
-    if (list.length > 0) yield [String(sessionJson(session)), list];
-  }
+  for (const [session, paths] of [...ephemerals]) yield [String(sessionJson(session)), paths];
 }
 
 export const SESSION_COMMANDS = [dump];

@@ -60,20 +60,19 @@ function statistics(view: ServerView): Statistics {
 }
 
 /** The lines of srvr; stat inserts its list of clients after the version. */
-function statisticsText(record: Statistics, clients: string): string {
+function* statisticsText(record: Statistics, clients: Iterable<string>): Generator<string> {
   const { latencyMs, mode, proposalBytes } = record;
   const readOnly = mode === "read-only" ? "READ-ONLY mode; serving only read-only clients\n" : "";
   const proposals =
     proposalBytes === null
       ? ""
       : `Proposal sizes last/min/max: ${proposalBytes.last}/${proposalBytes.min}/${proposalBytes.max}\n`;
-  return (
-    `Zookeeper version: ${record.version}\n${readOnly}${clients}` +
-    `Latency min/avg/max: ${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}\n` +
+  yield `Zookeeper version: ${record.version}\n${readOnly}`;
+  yield* clients;
+  yield `Latency min/avg/max: ${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}\n` +
     `Received: ${record.packetsReceived}\nSent: ${record.packetsSent}\nConnections: ${record.connectionCount}\n` +
     `Outstanding: ${record.outstanding}\nZxid: ${formatZxid(record.lastProcessedZxid)}\nMode: ${mode}\n` +
-    `Node count: ${record.nodeCount}\n${proposals}`
-  );
+    `Node count: ${record.nodeCount}\n${proposals}`;
 }
 
 function statisticsJson(record: Statistics): JsonObject {
@@ -115,7 +114,7 @@ const srvr = question({
   names: ["server_stats", "srvr"],
   word: "srvr",
   run: statistics,
-  text: (record) => statisticsText(record, ""),
+  text: (record) => statisticsText(record, []),
   json: statisticsJson,
 });
 
@@ -124,7 +123,10 @@ const stat = question({
   word: "stat",
   run: (view) => ({ server: statistics(view), connections: view.connections() }),
   text: ({ server, connections }) =>
-    statisticsText(server, `Clients:\n${connectionLines(connections, (each) => connectionLine(each, false))}\n`),
+    statisticsText(
+      server,
+      connectionLines("Clients:\n", connections, (each) => connectionLine(each, false)),
+    ),
   json: ({ server, connections }) => ({ ...statisticsJson(server), ...connectionsJson(connections, briefJson) }),
 });
 
@@ -133,15 +135,19 @@ const cons = question({
   word: "cons",
   run: (view) => ({ connections: view.connections(), memory: view.clientMemory }),
   text: ({ connections, memory }) =>
-    `${connectionLines(connections, (each) => connectionLine(each, true, memory.of(each)))}\n`,
+    connectionLines("", connections, (each) => connectionLine(each, true, memory.of(each))),
   json: ({ connections, memory }) =>
     connectionsJson(connections, (each) => ({ ...fullJson(each), ...memoryJson(memory.of(each)) })),
 });
 
-function connectionLines(connections: Iterable<ConnectionView>, line: (each: ConnectionView) => string): string {
-  let lines = "";
-  for (const connection of connections) lines += `${line(connection)}\n`;
-  return lines;
+function* connectionLines(
+  head: string,
+  connections: Iterable<ConnectionView>,
+  line: (each: ConnectionView) => string,
+): Generator<string> {
+  yield head;
+  for (const connection of connections) yield `${line(connection)}\n`;
+  yield "\n";
 }
 
 function connectionsJson(connections: Iterable<ConnectionView>, json: (each: ConnectionView) => Json): JsonObject {

@@ -25,10 +25,9 @@ const wchc = question({
   names: ["watches", "wchc"],
   word: "wchc",
   run: ({ watches }) => watches.dataWatchesBySession(),
-  text: (bySession) => {
-    let text = "";
-    for (const [session, paths] of bySession) text += indented(formatSessionId(session), paths);
-    return `${text}\n`;
+  *text(bySession) {
+    for (const [session, paths] of bySession) yield* indented(formatSessionId(session), paths);
+    yield "\n";
   },
   json: (bySession) => ({ session_id_to_watched_paths: new Members(bySessionJson(bySession)) }),
 });
@@ -43,10 +42,9 @@ const wchp = question({
   names: ["watches_by_path", "wchp"],
   word: "wchp",
   run: ({ watches }) => watches.dataWatchesByPath(),
-  text: (byPath) => {
-    let text = "";
-    for (const [path, sessions] of byPath) text += indented(path, Array.from(sessions, formatSessionId));
-    return `${text}\n`;
+  *text(byPath) {
+    for (const [path, sessions] of byPath) yield* indented(path, Array.from(sessions, formatSessionId));
+    yield "\n";
   },
   json: (byPath) => ({ path_to_session_ids: new Members(byPathJson(byPath)) }),
 });
