@@ -3,6 +3,7 @@
  * performs the effects in order. This is the only place where a server is connected to the clock, the network and the
  * disk.
  */
+
 import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import type { Cryptography } from "../boundary/cryptography.ts";
@@ -17,6 +18,7 @@ import { type AuditLog, openAuditLog } from "./audit-log.ts";
 import { lockDirectories } from "./directory-lock.ts";
 import { diskDirs, NodeDisk } from "./disk.ts";
 import { hostFacts } from "./host-facts.ts";
+import { collectWhenIdle } from "./idle-collection.ts";
 import { watchKeytab } from "./keytab-watch.ts";
 import { LineFile } from "./line-file.ts";
 import { MembershipFiles } from "./membership-files.ts";
@@ -113,9 +115,8 @@ class ServerHost {
   readonly #end: (code: number) => void;
   /** Ends this server and starts another on the same files, with this tree. */
   replaceTree: (database: Database) => Promise<Zxid> = () => Promise.reject(new Error("not started"));
-  #closeHttpServices: () => void = () => {};
-  #endWarnings: () => void = () => {};
-  #unwatchKeytab: () => void = () => {};
+  /** Functions that end what runs beside the server. */
+  #closers: (() => void)[] = [];
   #effects: Effects = [];
   /** Whether the server is in a step; inputs that effects cause directly must wait for its end. */
   #stepping = false;
@@ -162,14 +163,16 @@ class ServerHost {
 
   start(): void {
     const { config } = this.#server;
-    this.#closeHttpServices = openHttpServices(this.#server, config, this.#report, {
+    const closeHttpServices = openHttpServices(this.#server, config, this.#report, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
       handOver: (successor) => this.input({ type: "HAND_OVER_ORDERED", successor }),
       replaceTree: (database) => this.replaceTree(database),
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
     });
-    if (config.kerberos !== null) this.#unwatchKeytab = watchKeytab(config.kerberos.keytab, this.#report);
-    this.#endWarnings = warnWhileNotServing(this.#server.view, this.#report);
+    const { view } = this.#server;
+    const endCollections = collectWhenIdle(() => view.clientMemory.now().totalBytes);
+    this.#closers = [closeHttpServices, warnWhileNotServing(view, this.#report), endCollections];
+    if (config.kerberos !== null) this.#closers.push(watchKeytab(config.kerberos.keytab, this.#report));
     this.input({ type: "STARTED" });
   }
 
@@ -302,9 +305,7 @@ class ServerHost {
     for (const clear of this.#timers.values()) clear();
     this.#timers.clear();
     this.#sockets.closeAll();
-    this.#closeHttpServices();
-    this.#endWarnings();
-    this.#unwatchKeytab();
+    for (const close of this.#closers) close();
     this.#trace?.close();
     this.#audit?.close();
     this.#end(code);
