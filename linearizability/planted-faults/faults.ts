@@ -337,8 +337,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     file: "src/serving/prepare-change.js",
     before: `        if (version !== NO_VALUE && version !== node.version)
             return ErrorCode.BADVERSION;
-        return { type: OpCode.check,`,
-    after: "        return { type: OpCode.check,",
+        const txn = { type: OpCode.check,`,
+    after: "        const txn = { type: OpCode.check,",
     workloads: ["bank"],
     nemesis: "none",
     breaks: ["C3 atomic multi", "C10 versions and sequence numbers"],

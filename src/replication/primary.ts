@@ -3,7 +3,7 @@
  * zxids, and manages sessions and their expiry. (Zab's "primary"; PrepRequestProcessor, ProposalRequestProcessor,
  * SessionTrackerImpl.)
  */
-import { type Epoch, epochOf, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
+import { type Epoch, epochOf, formatSessionId, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../boundary/environment.ts";
 import { JuteWriter } from "../protocol/jute-writer.ts";
 import { OpCode } from "../protocol/opcodes.ts";
@@ -93,7 +93,11 @@ export class Primary implements Upstream {
     if (this.broadcast.exhausted && !this.#startNextEpoch()) return;
     const { environment, counters } = this.#options;
     const zxid = this.broadcast.nextZxid();
-    const { txn, entry } = this.#prepare.prepare(request, zxid, environment.wallMs());
+    const { txn, entry, exceeded } = this.#prepare.prepare(request, zxid, environment.wallMs());
+    if (exceeded !== null) {
+      const data = { session: formatSessionId(request.sessionId), server: request.owner };
+      this.#options.report({ level: "warn", message: `A request is refused: ${exceeded}`, data });
+    }
     const { body } = txn;
     if (body.type === OpCode.reconfig) this.#options.reconfigProposed(body.data?.toString("utf8") ?? "");
     counters.proposals++;

@@ -45,3 +45,13 @@ test("a name cannot imitate another field", () => {
     "user=a\\tresult=success\\n\toperation=create\tresult=failure",
   );
 });
+
+test("a very long user name is shown completely only in the first line of a multi", () => {
+  const { server, lines } = audited();
+  const client = server.connect();
+  const user = "x".repeat(10_000);
+  client.one(...op.auth("digest", `${user}:secret`));
+  client.one(...op.multi([op.create("/a"), op.create("/b")]));
+  expect(lines[0]).toContain(user);
+  expect(lines[1]).toMatch(/^user=x{256}… \(10010 characters\)\t.*znode=\/b/);
+});

@@ -2,9 +2,11 @@
  * Audit events: one for each write of this server's clients after it was applied or refused, with the fields of Apache
  * ZooKeeper's audit log (org.apache.zookeeper.audit.AuditHelper). Reads, logins and connections are not audited.
  */
+
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../spec/vocabulary.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import type { Txn } from "../protocol/txn.ts";
+import { shorten } from "../runtime/shorten.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
 import type { ClientConnection } from "./client-connection.ts";
 
@@ -50,6 +52,9 @@ const ZNODE_TYPES = [
   "persistent_sequential_with_ttl",
 ];
 
+/** A multi may have tens of thousands of lines. Only the first one shows a longer list of users completely. */
+const LONGEST_REPEATED_USER = 256;
+
 export class Audit {
   readonly #sink: (event: AuditEvent) => void;
   /** The user that runs this server, for events without a client. */
@@ -86,10 +91,13 @@ export class Audit {
     if (failed === true)
       this.#sink({ session, user, ip, operation, znode: asked?.path, znode_type: asked?.type, result: "failure" });
     else if (result.results !== null) {
+      const repeated = shorten(user, LONGEST_REPEATED_USER);
+      let shown = user;
       for (const each of result.results) {
         const part = OPERATIONS.get(each.type);
-        if (part !== undefined)
-          this.#sink({ session, user, ip, operation: part, znode: each.path ?? undefined, result: "success" });
+        if (part === undefined) continue;
+        this.#sink({ session, user: shown, ip, operation: part, znode: each.path ?? undefined, result: "success" });
+        shown = repeated;
       }
     } else {
       const acl = body.type === OpCode.setACL ? body.acl.map(aclText).join(",") : undefined;

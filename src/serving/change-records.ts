@@ -1,6 +1,7 @@
 import type { Acl, SessionId } from "../../spec/vocabulary.ts";
 import type { TxnDigest } from "../protocol/txn.ts";
 import { crc32 } from "../store/crc32.ts";
+import { TextMap } from "../store/text-map.ts";
 import { NO_NODE, type Znode } from "../store/znode-records.ts";
 import type { DataTree, StoredStat } from "../tree/data-tree.ts";
 import type { Database } from "../tree/database.ts";
@@ -81,8 +82,8 @@ interface Checkpoint {
   readonly length: number;
   readonly hi: number;
   readonly lo: number;
-  /** The previous record of each changed path; undefined if there was none. */
-  readonly before: Map<string, ChangeRecord | undefined>;
+  /** The records of earlier txns that the multi has replaced. */
+  readonly replaced: ChangeRecord[];
 }
 
 /**
@@ -92,7 +93,9 @@ interface Checkpoint {
 export class ChangeRecords {
   readonly #database: Database;
   readonly #digesting: boolean;
-  readonly #byPath = new Map<string, ChangeRecord>();
+  readonly #byPath = new TextMap<ChangeRecord>();
+  /** The records with pending changes that have an owner, including those that later records have replaced. */
+  readonly #byOwner = new Map<bigint, Set<ChangeRecord>>();
   /**
    * The node that each pending change belongs to, and the change's txn, in zxid order; entries before `#first` are
    * applied.
@@ -131,6 +134,11 @@ export class ChangeRecords {
     if (node === undefined) return undefined;
     if (this.#ending.size > 0 && this.#ending.has(tree.ephemeralOwner(node) as SessionId)) return undefined;
     return this.#fromTree(tree, node, path);
+  }
+
+  /** The result of `get` was not changed and is no longer needed. A multi may check tens of thousands of nodes. */
+  unused(record: ChangeRecord): void {
+    if (record.pending === 0) this.#release(record);
   }
 
   /** Creates the record of a new node. */
@@ -186,11 +194,12 @@ export class ChangeRecords {
     const nodes: OwnedNodes = { oneOfEachParent: [], others: [] };
     if (this.#ending.has(session)) return nodes;
     const { tree, owned } = this.#database;
+    const changing = new Set(Array.from(this.#byOwner.get(session) ?? [], ({ path }) => tree.get(path)));
     const childrenLost = new Map<Znode, number>();
     let parent = NO_NODE;
     let lost = 0;
     for (let node = owned.firstOf(session); node !== NO_NODE; node = owned.next(node)) {
-      if (this.#byPath.size > 0 && this.#byPath.has(tree.path(node))) continue;
+      if (changing.has(node)) continue;
       const above = tree.parent(node) as Znode;
       // Most nodes have the same parent as the previous one.
       if (above !== parent) {
@@ -232,9 +241,10 @@ export class ChangeRecords {
     return { version: DIGEST_VERSION, hi: this.#digest.hi, lo: this.#digest.lo };
   }
 
-  /** Visits all nodes that pending txns change or delete. */
-  forEachPending(visit: (record: ChangeRecord) => void): void {
-    for (const record of this.#byPath.values()) visit(record);
+  /** The nodes of this session that pending txns create or change. */
+  pendingOf(session: SessionId): ChangeRecord[] {
+    const records = [...(this.#byOwner.get(session) ?? [])];
+    return records.filter((record) => record.exists && this.#byPath.get(record.path) === record);
   }
 
   /** To be called when the database has applied everything up to `zxid`. */
@@ -248,6 +258,7 @@ export class ChangeRecords {
       if (--record.pending > 0) continue;
       // The map may contain another record if the node was deleted and created again, or changed by a multi.
       if (this.#byPath.get(record.path) === record) this.#byPath.delete(record.path);
+      if (record.ephemeralOwner !== NO_OWNER) this.#disown(record);
       this.#release(record);
     }
     if (this.#first === queue.length) {
@@ -265,6 +276,7 @@ export class ChangeRecords {
     this.usage.reset();
     this.#ending.clear();
     this.#byPath.clear();
+    this.#byOwner.clear();
     this.#queue = [];
     this.#zxids = [];
     this.#first = 0;
@@ -275,7 +287,7 @@ export class ChangeRecords {
   begin(): void {
     if (this.#digesting) this.#startDigest();
     const { hi, lo } = this.#digest;
-    this.#checkpoint = { length: this.#queue.length, hi, lo, before: new Map() };
+    this.#checkpoint = { length: this.#queue.length, hi, lo, replaced: [] };
     this.usage.begin();
   }
 
@@ -288,14 +300,19 @@ export class ChangeRecords {
     if (checkpoint === null) return;
     this.#checkpoint = null;
     this.usage.rollBack();
-    this.#queue.length = checkpoint.length;
+    for (const record of this.#queue.splice(checkpoint.length)) {
+      this.#byPath.delete(record.path);
+      this.#disown(record);
+    }
     this.#zxids.length = checkpoint.length;
     this.#digest.hi = checkpoint.hi;
     this.#digest.lo = checkpoint.lo;
-    for (const [path, record] of checkpoint.before) {
-      if (record === undefined) this.#byPath.delete(path);
-      else this.#byPath.set(path, record);
-    }
+    for (const record of checkpoint.replaced) this.#byPath.set(record.path, record);
+  }
+
+  #disown(record: ChangeRecord): void {
+    const records = this.#byOwner.get(record.ephemeralOwner);
+    if (records?.delete(record) && records.size === 0) this.#byOwner.delete(record.ephemeralOwner);
   }
 
   #ended(zxid: number): void {
@@ -323,10 +340,17 @@ export class ChangeRecords {
   }
 
   #append(record: ChangeRecord): void {
-    const { path } = record;
-    const checkpoint = this.#checkpoint;
-    if (checkpoint !== null && !checkpoint.before.has(path)) checkpoint.before.set(path, this.#byPath.get(path));
-    if (record.pending++ === 0) this.#byPath.set(path, record);
+    if (record.pending++ === 0) {
+      const { path, ephemeralOwner: owner } = record;
+      const replaced = this.#checkpoint === null ? undefined : this.#byPath.get(path);
+      if (replaced !== undefined && replaced.zxid !== record.zxid) this.#checkpoint?.replaced.push(replaced);
+      this.#byPath.set(path, record);
+      if (owner !== NO_OWNER) {
+        const records = this.#byOwner.get(owner);
+        if (records === undefined) this.#byOwner.set(owner, new Set([record]));
+        else records.add(record);
+      }
+    }
     this.#queue.push(record);
     this.#zxids.push(record.zxid);
   }

@@ -20,8 +20,8 @@ const CHUNK_BYTES = SLAB_BYTES - 4096;
 
 const NO_SLABS: (Slab | null)[] = [];
 
-/** Events for clients that are behind are stored together in pieces of memory of this size. */
-export const SHARED_BYTES = 32_768;
+/** A shorter part of shared memory is copied, because it would keep much more than itself in memory. */
+const LEAST_SHARED_BYTES = 16_384;
 
 /** One client's connection: its chart state, its input and output, and the requests that its session waits for. */
 export class ClientConnection {
@@ -44,6 +44,8 @@ export class ClientConnection {
   sendsReadOnly = false;
   /** Replaced instead of modified, because pending requests keep the list with which they were sent. */
   authInfo: readonly Id[];
+  /** Approximate size of the identities that its logins have added. */
+  identityBytes = 0;
   /** The client's fields for the audit log, if it is enabled. */
   audited: AuditedCaller | null = null;
   /** Monotonic time in ms at which the client last sent something or accepted output. */
@@ -70,6 +72,10 @@ export class ClientConnection {
    * allowed.
    */
   parsing = false;
+  /** Size of the longest answer that may not have been sent yet, if it is very long. */
+  longAnswerBytes = 0;
+  /** The last list of children in the unsent output that other connections may have too. */
+  sharedList: Buffer | null = null;
 
   readonly #outbox: Outbox;
   #writer: JuteWriter | null = null;
@@ -77,6 +83,10 @@ export class ClientConnection {
   #chunks: Buffer[] | null = null;
   #chunkSlabs: (Slab | null)[] = NO_SLABS;
   #chunkBytes = 0;
+  /** Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further events may extend it. */
+  #shared: Buffer | null = null;
+  #sharedFrom = 0;
+  #sharedTo = 0;
   /**
    * Memory of what was passed to the socket and may still be in the process, and how much of it the next SOCKET_DRAINED
    * covers.
@@ -104,6 +114,7 @@ export class ClientConnection {
   /** The writer for replies and events, whose content is sent at the end of the turn. */
   output(): JuteWriter {
     if (this.#writer === null) this.#writer = this.#outbox.lend(this);
+    if (this.#shared !== null) this.#endShared(this.#writer, this.#shared);
     return this.#writer;
   }
 
@@ -115,21 +126,20 @@ export class ClientConnection {
     this.#setAside(chunk, writer.takenSlab);
   }
 
-  /** Adds a message without copying it, because its memory is shared with other connections. */
-  share(message: Buffer): void {
-    const writer = this.output();
-    if (writer.offset > 0) {
-      const chunk = writer.take();
-      this.#setAside(chunk, writer.takenSlab);
+  /** Adds `memory[from, to)`, which other connections may send too, and which never changes. */
+  share(memory: Buffer, from: number, to: number): void {
+    if (memory !== this.#shared || from !== this.#sharedTo) {
+      this.output();
+      this.#shared = memory;
+      this.#sharedFrom = from;
     }
-    const last = this.#chunks?.at(-1);
-    if (last === undefined || !isFollowedBy(last, message)) return this.#setAside(message, null);
-    (this.#chunks as Buffer[])[this.#chunkSlabs.length - 1] = Buffer.from(
-      last.buffer,
-      last.byteOffset,
-      last.length + message.length,
-    );
-    this.#chunkBytes += message.length;
+    this.#sharedTo = to;
+    this.#chunkBytes += to - from;
+  }
+
+  /** Bytes that have not been passed to the socket. */
+  get outputOfTurn(): number {
+    return this.unsent - this.#unsent;
   }
 
   /** Bytes written for this client that have not left the process. */
@@ -147,11 +157,11 @@ export class ClientConnection {
     const { socket } = this;
     const writer = this.#writer;
     if (writer === null) return;
+    if (this.#shared !== null) this.#endShared(writer, this.#shared);
     const chunks = this.#chunks;
     for (let i = 0; chunks !== null && i < chunks.length; i++) {
       const slab = this.#chunkSlabs[i] as Slab | null;
-      const chunk = chunks[i] as Buffer;
-      const bytes = slab === null && isSmallPart(chunk) ? Buffer.from(chunk) : chunk;
+      const bytes = chunks[i] as Buffer;
       effects.push({ type: "socket.write", socket, bytes, slab });
       this.#unsent += bytes.length + WAITING_WRITE_BYTES;
     }
@@ -169,7 +179,9 @@ export class ClientConnection {
 
   /** Discards output that was not passed to the socket. */
   discard(): void {
+    this.sharedList = null;
     if (this.#writer === null) return;
+    this.#shared = null;
     this.#writer.reset();
     this.#giveBack(this.#writer);
   }
@@ -178,6 +190,8 @@ export class ClientConnection {
   drained(effects: Effects): void {
     this.#unsent -= this.#drainCovers;
     this.#drainCovers = 0;
+    if (this.unsent < this.longAnswerBytes) this.longAnswerBytes = 0;
+    if (this.sharedList !== null && this.unsent < this.sharedList.length) this.sharedList = null;
     if (this.#unsent < DRAIN_ASKED_BYTES) return;
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainCovers = this.#unsent;
@@ -190,6 +204,18 @@ export class ClientConnection {
 
   get writing(): boolean {
     return this.#drainCovers > 0;
+  }
+
+  #endShared(writer: JuteWriter, memory: Buffer): void {
+    const length = this.#sharedTo - this.#sharedFrom;
+    this.#shared = null;
+    this.#chunkBytes -= length;
+    const isShort = length < LEAST_SHARED_BYTES;
+    if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES))
+      return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+    if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);
+    const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
+    this.#setAside(isShort ? Buffer.from(part) : part, null);
   }
 
   #setAside(chunk: Buffer, slab: Slab | null): void {
@@ -211,14 +237,4 @@ export class ClientConnection {
     }
     this.#chunkBytes = 0;
   }
-}
-
-/** Whether both are in the same memory, one directly after the other. */
-function isFollowedBy(chunk: Buffer, next: Buffer): boolean {
-  return chunk.buffer === next.buffer && chunk.byteOffset + chunk.length === next.byteOffset;
-}
-
-/** Whether a waiting chunk would keep more than twice its size in memory. */
-function isSmallPart(chunk: Buffer): boolean {
-  return chunk.length < SHARED_BYTES / 2 && chunk.length * 2 < chunk.buffer.byteLength;
 }

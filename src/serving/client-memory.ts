@@ -27,8 +27,9 @@ export class ClientMemory {
   }
 
   of(connection: ClientConnection): number {
-    const { unsent, decoder, queue, stash } = connection;
-    return unsent + decoder.pending + bytesOf(queue.head) + bytesOf(stash) + this.#options.watchBytes(connection);
+    const { unsent, decoder, queue, stash, identityBytes } = connection;
+    const requests = decoder.pending + bytesOf(queue.head) + bytesOf(stash);
+    return unsent + requests + identityBytes + this.#options.watchBytes(connection);
   }
 
   /** To be called at the end of a turn if `traffic` has reached BYTES_BETWEEN_LOOKS. */
@@ -40,33 +41,43 @@ export class ClientMemory {
 
   look(): void {
     this.traffic = 0;
-    const { limitBytes } = this.#options;
-    const { totalBytes } = this.now();
-    if (totalBytes > limitBytes) this.#relieve(totalBytes - limitBytes);
+    const { limitBytes, connections, disconnect } = this.#options;
+    const readers = new Map<Buffer, number>();
+    let excess = this.#sum(readers).totalBytes - limitBytes;
+    if (excess <= 0) return;
+    const accounts = Array.from(connections(), (connection) => {
+      const { sharedList: list } = connection;
+      const ofOthers = list === null ? 0 : list.length * (1 - 1 / (readers.get(list) as number));
+      return { connection, bytes: Math.ceil(this.of(connection) - ofOthers) };
+    });
+    accounts.sort((a, b) => b.bytes - a.bytes);
+    for (const { connection, bytes } of accounts) {
+      if (excess <= 0) return;
+      excess -= bytes;
+      disconnect(connection, `it has most of the ${limitBytes} bytes that all may have (zoetrope.clientMemory)`, bytes);
+    }
   }
 
   /** Of all clients together, and of the one that has most. */
   now(): { totalBytes: number; largestBytes: number } {
+    return this.#sum(new Map());
+  }
+
+  /** A shared list counts once. `readers` receives the number of connections that have each. */
+  #sum(readers: Map<Buffer, number>): { totalBytes: number; largestBytes: number } {
     let totalBytes = 0;
     let largestBytes = 0;
     for (const connection of this.#options.connections()) {
       const bytes = this.of(connection);
       totalBytes += bytes;
       largestBytes = Math.max(largestBytes, bytes);
+      const { sharedList: list } = connection;
+      if (list === null) continue;
+      const others = readers.get(list) ?? 0;
+      readers.set(list, others + 1);
+      if (others > 0) totalBytes -= list.length;
     }
     return { totalBytes, largestBytes };
-  }
-
-  #relieve(excess: number): void {
-    const { limitBytes, connections, disconnect } = this.#options;
-    const accounts = [...connections()].map((connection) => ({ connection, bytes: this.of(connection) }));
-    accounts.sort((a, b) => b.bytes - a.bytes);
-    let left = excess;
-    for (const { connection, bytes } of accounts) {
-      if (left <= 0) return;
-      left -= bytes;
-      disconnect(connection, `it has most of the ${limitBytes} bytes that all may have (zoetrope.clientMemory)`, bytes);
-    }
   }
 }
 

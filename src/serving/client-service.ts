@@ -87,13 +87,17 @@ export class ClientService {
   constructor(options: ClientServiceOptions) {
     const { config, counters, database, report } = options;
     this.#options = options;
-    const notifications = new Notifications(database, counters, config.skipAcl);
+    const notifications = new Notifications(database, counters, config, (watcher) =>
+      this.watches.removeWatcher(watcher),
+    );
     this.#notifications = notifications;
     this.watches = new WatchTable((watchers, ...event) => notifications.changed(watchers, ...event));
     database.watches = this.watches;
     const reads = new Reads(database, this.watches, config, counters, {
       event: (watcher, type, path) => notifications.missed(watcher, type, path),
-      watchesTooMuch: (watcher) => void notifications.overflowed.push(watcher),
+      watchesTooMuch: (watcher) => void notifications.overflowed.add(watcher),
+      refused: (connection, reason, bytes) =>
+        this.#connections.warn(connection, `A request is refused: ${reason}`, bytes),
     });
     this.#authentication = new Authentication(config, options.cryptography, options.environment);
     this.#connections = new Connections(counters, report, config.sessionlessTimeoutMs, (connection) => {
@@ -191,10 +195,12 @@ export class ClientService {
     const nowMs = this.#options.environment.monotonicMs();
     if (nowMs > this.#sessionsWaitMs) this.#dropAll();
     else if (nowMs > this.#newcomersWaitMs) this.#dropNewcomers();
-    if (this.#openings.words.endTurn(nowMs, effects)) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
-    if (this.#notifications.overflowed.length > 0) this.#closeOverflowed();
+    const hasSlices = this.#openings.words.endTurn(nowMs, effects);
     // Nothing else may cause another turn: a client with many requests is not read, and waits for its answers.
-    if (this.#requests.endTurn(this.#heard)) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
+    const again = this.#requests.endTurn(this.#heard) || hasSlices;
+    // No output may be sent to a client after an event for it was left out.
+    this.#notifications.endTurn(this.#overflowed);
+    if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
     this.memory.traffic += this.#connections.flush(effects, this.#holdsOutput);
     if (this.memory.traffic >= BYTES_BETWEEN_LOOKS) this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
@@ -429,12 +435,10 @@ export class ClientService {
     this.#touched.push(connection);
   }
 
-  #closeOverflowed(): void {
-    for (const connection of this.#notifications.overflowed.splice(0)) {
-      const watches = this.watches.bytesOf(connection);
-      if (watches > this.#options.config.watchMemoryBytes)
-        this.#connections.disconnect(connection, "its watches take too much memory (zoetrope.watchMemory)", watches);
-      else this.#connections.disconnect(connection, "it does not read its watch events", connection.unsent);
-    }
-  }
+  readonly #overflowed = (connection: ClientConnection): void => {
+    const watches = this.watches.bytesOf(connection);
+    if (watches > this.#options.config.watchMemoryBytes)
+      this.#connections.disconnect(connection, "its watches take too much memory (zoetrope.watchMemory)", watches);
+    else this.#connections.disconnect(connection, "it does not read its watch events", connection.unsent);
+  };
 }

@@ -1,5 +1,5 @@
 import type { ServerConnectionEffect } from "../../spec/connection/server-connection.machine.ts";
-import type { SessionId } from "../../spec/vocabulary.ts";
+import { formatSessionId, type SessionId } from "../../spec/vocabulary.ts";
 import type { Report, Reporter } from "../boundary/environment.ts";
 import type { Effects, SocketId } from "../boundary/io.ts";
 import { UNEXPECTED } from "../runtime/compiled-table.ts";
@@ -111,16 +111,16 @@ export class Connections {
     connection.output();
   }
 
+  /** Logs which client has reached a limit, and with how many bytes. */
+  warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes: number): void {
+    this.#report({ level: "warn", message, data: { remote, socket, session: formatSessionId(sessionId), bytes } });
+  }
+
   /** Disconnects a client that uses too much memory. It can reconnect and catch up. */
   disconnect(connection: ClientConnection, reason: string, bytes: number): void {
-    const { remote, socket, sessionId, state } = connection;
+    const { socket, state } = connection;
     if (isClosed[state]) return;
-    const session = `0x${sessionId.toString(16)}`;
-    this.#report({
-      level: "warn",
-      message: `A client is disconnected: ${reason}`,
-      data: { remote, socket, session, bytes },
-    });
+    this.warn(connection, `A client is disconnected: ${reason}`, bytes);
     if (isServed[state]) this.step(connection, "OVERFLOWED");
     else this.#effects.push({ type: "socket.destroy", socket });
   }

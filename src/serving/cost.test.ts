@@ -332,6 +332,7 @@ describe("limits of memory:", () => {
     const name = (i: number) => `/${i}${"x".repeat(MIB - 100)}`;
     for (let i = 0; i < 10 && !client.closed; i++) client.ask(...op.exists(name(i), true));
     expect(client.closed).toBe(true);
+    for (let turn = 0; turn < 5; turn++) server.endTurn();
     expect(server.service.watches.watchCount).toBe(0);
     expect(server.reports.at(-1)).toMatchObject({
       message: "A client is disconnected: its watches take too much memory (zoetrope.watchMemory)",

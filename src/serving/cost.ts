@@ -3,8 +3,11 @@
  * It decides which connections must let others proceed, so it need not be exact. Time is not measured, because a
  * simulated server must give the same result in each run.
  */
+
 import { JuteError, JuteReader } from "../protocol/jute-reader.ts";
 import { OpCode } from "../protocol/opcodes.ts";
+import { STATS_NAME } from "../tree/quota.ts";
+import { mayBeCostly } from "./request-kinds.ts";
 
 /** Maximum work for one connection per turn of the event loop. The rest continues in later turns, in order. */
 export const WORK_OF_TURN = 1000;
@@ -38,7 +41,7 @@ const LONG_RECORD_BYTES = 1024;
 export const COSTLY_WORK = 500;
 
 /** Requests that take less than this count only for their connection, not for the turn. */
-export const NOTABLE_WORK = 50;
+const NOTABLE_WORK = 50;
 
 /** The work done for a client in the turn with this number. */
 interface Served {
@@ -99,13 +102,13 @@ export class Turn {
     return true;
   }
 
-  /**
-   * Adds the work of an executed read. Returns false if its client must wait for a later turn, because this turn is
-   * full.
-   */
-  counts(work: number): boolean {
+  /** Adds the work of an executed read. If this turn is full then, its client must wait for a later one. */
+  answered(client: Served, op: number, work: number): void {
+    client.work += client.weight * work;
+    const wasCounted = work >= COSTLY_WORK && mayBeCostly(op);
+    if (work < NOTABLE_WORK || wasCounted) return;
     this.costly += work;
-    return !this.isFull;
+    if (this.isFull) client.work += WORK_OF_TURN;
   }
 
   /** A costly write was applied. The next one is prepared in a later turn, so that others need not wait for both. */
@@ -122,6 +125,7 @@ export class Turn {
 /** Sizes of the tree, for requests that iterate over all of it to find a short answer. */
 export interface TreeSize {
   readonly ephemeralCount: number;
+  readonly ephemeralPathBytes: number;
   readonly nodeCount: number;
 }
 
@@ -133,11 +137,14 @@ export function workOfRead(op: number, record: number, answer: number, tree: Tre
     case OpCode.getChildren:
     case OpCode.getChildren2:
     case OpCode.getACL:
+    case OpCode.whoAmI:
       return 1 + (answer >>> 6);
     case OpCode.getEphemerals:
-      return 1 + (tree.ephemeralCount >>> 1);
+      return 1 + (tree.ephemeralCount >>> 1) + Math.floor(tree.ephemeralPathBytes / 256);
     case OpCode.getAllChildrenNumber:
       return 1 + (tree.nodeCount >>> 4);
+    case OpCode.addWatch:
+    case OpCode.removeWatches:
     case OpCode.multiRead:
     case OpCode.setWatches:
     case OpCode.setWatches2:
@@ -154,6 +161,7 @@ export function workOfRead(op: number, record: number, answer: number, tree: Tre
  */
 export function workOfWrite(op: number, bytes: Buffer, start: number, end: number): number {
   const length = end - start;
+  if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return WORK_OF_PAUSED;
   if (length < LONG_RECORD_BYTES) return 0;
   if (op === OpCode.multi) return (length >>> 12) + (bytesWithoutData(bytes, start, end) >>> 4);
   if (op === OpCode.setACL) return length >>> 5;
@@ -164,6 +172,23 @@ export function workOfWrite(op: number, bytes: Buffer, start: number, end: numbe
   let at = start + 4 + path;
   if (end - at >= 4) at += 4 + Math.max(0, bytes.readInt32BE(at));
   return work + (Math.max(0, end - at) >>> 5);
+}
+
+/** A learner sends the identities to the leader with each write and sync. */
+export function workOfIdentities({ identityBytes }: { readonly identityBytes: number }): number {
+  return (identityBytes >>> 10) << 3;
+}
+
+const STATS = Buffer.from(STATS_NAME);
+
+/** Whether the write may create the node that makes every server count a quota's subtree. */
+function maySetQuota(op: number, bytes: Buffer, start: number, end: number): boolean {
+  if (op === OpCode.multi) return bytes.subarray(start, end).includes(STATS);
+  if (end - start < 4 + STATS.length) return false;
+  const name = start + 4 + bytes.readInt32BE(start) - STATS.length;
+  if (name < start || name + STATS.length > end) return false;
+  for (let at = 0; at < STATS.length; at++) if (bytes[name + at] !== STATS[at]) return false;
+  return true;
 }
 
 const reader = new JuteReader(Buffer.alloc(0));

@@ -7,6 +7,7 @@ import { JuteReader } from "../protocol/jute-reader.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { AuthPacket } from "../protocol/records.ts";
 import type { ServerCounters } from "../runtime/counters.ts";
+import { shorten } from "../runtime/shorten.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsIdentity } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
@@ -15,6 +16,10 @@ import { beginReply, endReply, failReply } from "./reply.ts";
 
 const NO_ZXID_TOLD = 0;
 const NOTHING = Buffer.alloc(0);
+/** So many characters of a client's text appear in the log. */
+const SHOWN_LENGTH = 100;
+/** The identities of a connection may have so many bytes for each one that is allowed. */
+const BYTES_PER_IDENTITY = 256;
 
 export interface LoginsOptions {
   readonly authentication: Authentication;
@@ -60,18 +65,21 @@ export class Logins {
   #auth(connection: ClientConnection, xid: number, reader: JuteReader): void {
     const { scheme, auth } = AuthPacket.read(reader);
     const { authentication, maxIdentities } = this.#options;
-    if (connection.authInfo.length > maxIdentities) {
-      this.#reply(connection, OpCode.auth, xid, ErrorCode.AUTHFAILED);
-      return this.#refuse(connection, `it has ${maxIdentities} identities already (zoetrope.maxIdentities)`);
-    }
+    connection.work += (auth?.length ?? 0) >>> 7;
     const ids = authentication.prove(scheme, auth ?? NOTHING, connection.remote);
     if (ids === "elsewhere")
       return this.#options.connections.drop(
         connection,
-        `its client expects the ensemble ${JSON.stringify(String(auth))}`,
+        `its client expects the ensemble ${JSON.stringify(shorten(String(auth), SHOWN_LENGTH))}`,
       );
+    const excess = ids === null ? null : excessOf(connection, ids, maxIdentities);
+    if (excess !== null) {
+      this.#reply(connection, OpCode.auth, xid, ErrorCode.AUTHFAILED);
+      return this.#refuse(connection, `${excess} (zoetrope.maxIdentities)`);
+    }
     this.#reply(connection, OpCode.auth, xid, ids === null ? ErrorCode.AUTHFAILED : ErrorCode.OK);
-    if (ids === null) this.#refuse(connection, `its credentials of scheme ${scheme} are not valid`);
+    if (ids === null)
+      this.#refuse(connection, `its credentials of scheme ${shorten(scheme, SHOWN_LENGTH)} are not valid`);
     else this.#add(connection, ids);
   }
 
@@ -110,6 +118,7 @@ export class Logins {
     connection.work += WORK_OF_LOGIN + (known.length >>> 5);
     const added = ids.filter(({ scheme, id }) => !known.some((old) => old.scheme === scheme && old.id === id));
     if (added.length > 0) connection.authInfo = [...known, ...added];
+    connection.identityBytes += bytesOf(added);
     if (awaitsIdentity[connection.state] && this.#options.authentication.admits(connection.authInfo))
       this.#options.connections.step(connection, "IDENTIFIED");
   }
@@ -137,4 +146,16 @@ export class Logins {
     writer.buffer(token);
     this.#options.replied(connection, OpCode.sasl, xid, failReply(writer, start, err));
   }
+}
+
+/** Why the connection may not add these identities; null if it may. */
+function excessOf({ authInfo, identityBytes }: ClientConnection, ids: readonly Id[], most: number): string | null {
+  if (authInfo.length > most) return `it has ${most} identities already`;
+  const mostBytes = most * BYTES_PER_IDENTITY;
+  return identityBytes + bytesOf(ids) > mostBytes ? `its identities would have more than ${mostBytes} bytes` : null;
+}
+
+/** Encoded size: two texts with their lengths. */
+function bytesOf(ids: readonly Id[]): number {
+  return ids.reduce((sum, { scheme, id }) => sum + 8 + scheme.length + Buffer.byteLength(id), 0);
 }

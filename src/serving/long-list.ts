@@ -17,7 +17,8 @@ export function endWithLongList(
   const list = tree.childList(node);
   const length = writer.offset - start - 4 + list.length + (withStat ? CLIENT_STAT_WORDS * 4 : 0);
   writer.patchInt(start, length);
-  connection.share(list);
-  if (withStat) tree.writeStat(writer, node);
+  connection.share(list, 0, list.length);
+  connection.sharedList = list;
+  if (withStat) tree.writeStat(connection.output(), node);
   return length;
 }

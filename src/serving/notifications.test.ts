@@ -53,3 +53,37 @@ test("a few events for a client that does not read do not keep the memory of man
   expect(bytes).toBeLessThan(10_000);
   expect(watcher.replies()).toHaveLength(3);
 });
+
+test("a multi stops causing events at the limit of memory; a client with few events gets them", () => {
+  const server = new StandaloneServer({ clientMemoryBytes: 2 ** 20 });
+  const [writer, modest] = [server.connect(), server.connect()];
+  writer.one(...op.create(PATH));
+  modest.one(...op.exists("/last", true));
+  const watchers = Array.from({ length: 20 }, () => server.connect());
+  for (const watcher of watchers) watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
+  writer.one(...op.multi([...Array(1000).fill(op.setData(PATH, "")), op.create("/last")]));
+  expect(server.counters.watchesFired).toBeLessThan(2100);
+  expect(watchers.every(({ closed }) => closed)).toBe(true);
+  expect(modest.replies()).toHaveLength(1);
+});
+
+test("thousands of watches of a client that left are removed over several turns, and cause no events meanwhile", () => {
+  const server = new StandaloneServer();
+  const [writer, watcher] = [server.connect(), server.connect()];
+  const { watches } = server.service;
+  watcher.ask(
+    ...op.setWatches(
+      0,
+      [],
+      Array.from({ length: 10_000 }, (_, i) => `/${i}`),
+      [],
+    ),
+  );
+  while (watcher.paused) server.endTurn();
+  watcher.hangUp();
+  writer.one(...op.create("/0"));
+  expect(watches.watchCount).toBeGreaterThan(1000);
+  expect(server.counters.watchesFired).toBe(0);
+  for (let turn = 0; turn < 5; turn++) server.endTurn();
+  expect(watches.watchCount).toBe(0);
+});

@@ -5,12 +5,19 @@ import type { EventType } from "../protocol/watch-events.ts";
 import type { ServerCounters } from "../runtime/counters.ts";
 import { checkAcl } from "../tree/acl.ts";
 import type { Database } from "../tree/database.ts";
-import { type ClientConnection, SHARED_BYTES } from "./client-connection.ts";
+import type { ClientConnection } from "./client-connection.ts";
 import { writeWatchEvent } from "./reply.ts";
-import { OVERFLOW_BYTES } from "./request-limits.ts";
+import { overflows } from "./request-limits.ts";
+import type { ServingConfig } from "./serving-config.ts";
 
 /** Events for changes that a client missed have no single txn as their cause. */
 const NO_CAUSE = -1;
+/** Events for clients that are behind are stored together in pieces of memory of this size. */
+const SHARED_BYTES = 32_768;
+/** A client with more output than this in the present turn counts as behind. */
+const MUCH_OUTPUT_BYTES = 4096;
+
+type NotificationsConfig = Pick<ServingConfig, "skipAcl" | "clientMemoryBytes">;
 
 /**
  * Sends watch events to clients. They cannot be held back: a client that does not read them is disconnected, and catches
@@ -19,25 +26,37 @@ const NO_CAUSE = -1;
 export class Notifications {
   readonly #database: Database;
   readonly #counters: ServerCounters;
-  readonly #skipAcl: boolean;
+  readonly #config: NotificationsConfig;
+  readonly #silence: (watcher: ClientConnection) => void;
   /** The present event, which is encoded once for all its watchers. */
   readonly #event = new JuteWriter();
-  /** Events for clients that are behind, and the present one, if it is among them. */
-  readonly #shared = new JuteWriter(SHARED_BYTES);
-  #sharedEvent: Buffer | null = null;
+  /** Events for clients that are behind. */
+  #shared: Buffer = Buffer.alloc(0);
+  #sharedEnd = 0;
+  /** Whether the present event is the last one in `#shared`. */
+  #isShared = false;
+  /** Size of all events of this turn. One multi can cause gigabytes of them. */
+  #bytesOfTurn = 0;
   /** To be disconnected at the end of the turn, because their events or their watches take too much memory. */
-  readonly overflowed: ClientConnection[] = [];
+  readonly overflowed = new Set<ClientConnection>();
 
-  constructor(database: Database, counters: ServerCounters, skipAcl: boolean) {
+  /** `silence` removes the watches of a client that will be disconnected. */
+  constructor(
+    database: Database,
+    counters: ServerCounters,
+    config: NotificationsConfig,
+    silence: (watcher: ClientConnection) => void,
+  ) {
     this.#database = database;
     this.#counters = counters;
-    this.#skipAcl = skipAcl;
+    this.#config = config;
+    this.#silence = silence;
   }
 
   /** A txn that is being applied has caused an event for these clients. */
   changed(watchers: readonly ClientConnection[], type: EventType, path: string, zxid: Zxid): void {
     // Otherwise the path would reveal the node's existence to clients that may not read it (CVE-2024-23944).
-    const acl = this.#skipAcl ? null : this.#database.aclOfEvent(type, path);
+    const acl = this.#config.skipAcl ? null : this.#database.aclOfEvent(type, path);
     const event = this.#encoded(type, path, zxid);
     for (let i = 0; i < watchers.length; i++) {
       const watcher = watchers[i]!;
@@ -52,29 +71,47 @@ export class Notifications {
     this.#send(watcher, this.#encoded(type, path, NO_CAUSE));
   }
 
+  /** Calls `disconnect` for each client in `overflowed`. */
+  endTurn(disconnect: (watcher: ClientConnection) => void): void {
+    this.#bytesOfTurn = 0;
+    if (this.overflowed.size === 0) return;
+    for (const watcher of this.overflowed) disconnect(watcher);
+    this.overflowed.clear();
+  }
+
   #encoded(type: EventType, path: string, zxid: number): Buffer {
     this.#event.reset();
-    this.#sharedEvent = null;
+    this.#isShared = false;
     writeWatchEvent(this.#event, type, path, zxid);
     return this.#event.bytes();
   }
 
   #send(watcher: ClientConnection, event: Buffer): void {
-    // Deferred, because the watch table is being iterated.
-    if (watcher.unsent > OVERFLOW_BYTES) return void this.overflowed.push(watcher);
-    // Otherwise every client that does not read would have its own copy of up to OVERFLOW_BYTES.
-    if (watcher.writing) watcher.share(this.#toShare(event));
-    else watcher.output().rawRange(event, 0, event.length);
+    const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES;
+    if (overflows(watcher) || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
+      // The connection is closed later, because a txn is being applied.
+      this.overflowed.add(watcher);
+      return this.#silence(watcher);
+    }
+    const { length } = event;
+    // Otherwise every client that does not read would have its own copy of megabytes of events.
+    if (hasMuch || watcher.writing) {
+      if (!this.#isShared) this.#share(event);
+      watcher.share(this.#shared, this.#sharedEnd - length, this.#sharedEnd);
+    } else watcher.output().raw(event);
+    this.#bytesOfTurn += length;
     this.#counters.watchesFired++;
     this.#counters.packetsSent++;
     watcher.counters.sent++;
   }
 
-  #toShare(event: Buffer): Buffer {
-    if (this.#sharedEvent === null) {
-      this.#shared.raw(event);
-      this.#sharedEvent = this.#shared.take();
+  #share(event: Buffer): void {
+    if (this.#shared.length - this.#sharedEnd < event.length) {
+      this.#shared = Buffer.allocUnsafeSlow(Math.max(SHARED_BYTES, event.length));
+      this.#sharedEnd = 0;
     }
-    return this.#sharedEvent;
+    this.#shared.set(event, this.#sharedEnd);
+    this.#sharedEnd += event.length;
+    this.#isShared = true;
   }
 }

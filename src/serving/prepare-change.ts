@@ -8,7 +8,7 @@ import { type AclGrowth, checkAcl, fixupAcl } from "../tree/acl.ts";
 import { OPEN_ACL } from "../tree/acl-cache.ts";
 import type { Database } from "../tree/database.ts";
 import { CONTAINER_OWNER, highHalf, isValidTtl, kindOfOwner, lowHalf, ttlOwner } from "../tree/ephemeral-owner.ts";
-import { areLimits } from "../tree/quota.ts";
+import { areLimits, STATS_NAME } from "../tree/quota.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
 import type { ServingConfig } from "./serving-config.ts";
 
@@ -29,6 +29,8 @@ export interface CreateOp {
 const SPECIAL_PATHS: ReadonlySet<string> = new Set(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
 const SEQUENCE_DIGITS = 10;
 const NO_VALUE = -1;
+/** For each new quota, up to the whole tree is counted. Those after the first of a multi may count so many nodes. */
+const MOST_COUNTED_NODES = 1_000_000;
 
 /**
  * Prepares one change of one node: performs the checks in ZooKeeper's order, stopping at the first error, then updates
@@ -38,13 +40,23 @@ export class PrepareChange {
   readonly #database: Database;
   readonly #records: ChangeRecords;
   readonly #config: ServingConfig;
-  /** For the present request. */
-  readonly aclGrowth: AclGrowth = { left: 0 };
+  readonly #aclGrowth: AclGrowth = { left: 0 };
+  /** Number of quotas that the present request has set. */
+  #newQuotas = 0;
+  /** The limit of this server because of which the present request failed; null if there is none. */
+  exceeded: string | null = null;
 
   constructor(database: Database, records: ChangeRecords, config: ServingConfig) {
     this.#database = database;
     this.#records = records;
     this.#config = config;
+  }
+
+  /** A request begins, which may grow by `spareBytes` until it is a txn. */
+  begin(spareBytes: number): void {
+    this.#aclGrowth.left = spareBytes;
+    this.#newQuotas = 0;
+    this.exceeded = null;
   }
 
   /** `denied`: an error of the session, which is reported only if the flags are valid. `ttlMs`: only for createTTL. */
@@ -66,7 +78,7 @@ export class PrepareChange {
     if (denied !== ErrorCode.OK) return denied;
     const slash = op.path.lastIndexOf("/");
     if (slash === -1 || op.path.includes("\0")) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(op.acl, ids, this.aclGrowth, this.#config.aclSchemes);
+    const acl = fixupAcl(op.acl, ids, this.#aclGrowth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
     const parent = this.#records.get(parentPath(op.path, slash));
     if (parent === undefined) return ErrorCode.NONODE;
@@ -80,6 +92,9 @@ export class PrepareChange {
     const { enforceQuota } = this.#config;
     if (isBadLimit(path, data)) return ErrorCode.BADARGUMENTS;
     if (enforceQuota && this.#exceedsQuota(path, size, 1)) return ErrorCode.QUOTAEXCEEDED;
+    const ephemeral = op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
+    this.exceeded = this.#limitFor(path, ephemeral ? sessionId : null);
+    if (this.exceeded !== null) return ErrorCode.QUOTAEXCEEDED;
 
     if (enforceQuota) this.#use(path, size, 1, zxid);
     const parentCVersion = (parent.cversion + 1) | 0;
@@ -107,7 +122,6 @@ export class PrepareChange {
       this.#records.put(node);
       return { type, path, data, acl, parentCVersion };
     }
-    const ephemeral = op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
     if (ephemeral) node.ephemeralOwner = sessionId;
     this.#records.put(node);
     return { type, path, data, acl, ephemeral, parentCVersion };
@@ -171,7 +185,7 @@ export class PrepareChange {
 
   setAcl(path: string, wanted: readonly Acl[], version: number, ids: readonly Id[], zxid: number): TxnBody | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(wanted, ids, this.aclGrowth, this.#config.aclSchemes);
+    const acl = fixupAcl(wanted, ids, this.#aclGrowth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
     const node = this.#records.get(path);
     if (node === undefined) return ErrorCode.NONODE;
@@ -190,7 +204,9 @@ export class PrepareChange {
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(node.acl, Perms.READ, ids)) return ErrorCode.NOAUTH;
     if (version !== NO_VALUE && version !== node.version) return ErrorCode.BADVERSION;
-    return { type: OpCode.check, path, version: (node.version + 1) | 0 };
+    const txn = { type: OpCode.check, path, version: (node.version + 1) | 0 };
+    this.#records.unused(node);
+    return txn;
   }
 
   /**
@@ -205,15 +221,23 @@ export class PrepareChange {
       for (const node of nodes.oneOfEachParent.concat(nodes.others))
         this.#use(tree.path(node), -tree.dataLength(node), -1, zxid);
     }
-    const pending: ChangeRecord[] = [];
-    this.#records.forEachPending((record) => {
-      if (record.exists && record.ephemeralOwner === sessionId) pending.push(record);
-    });
+    const pending = this.#records.pendingOf(sessionId);
     for (const node of pending) {
       const parent = this.#records.get(parentPath(node.path, node.path.lastIndexOf("/")));
       if (parent !== undefined) this.#remove(parent, node, zxid);
     }
     return { nodes, pending: pending.map(({ path }) => path) };
+  }
+
+  /** The limit that forbids this new node; null if none does. Nodes of writes in progress are not counted. */
+  #limitFor(path: string, owner: SessionId | null): string | null {
+    const { maxEphemeralBytes: most } = this.#config;
+    const { owned } = this.#database;
+    if (owner !== null && owned.ephemeralPathBytes >= most && owned.pathBytesOf(owner) >= most)
+      return `the paths of its session's ephemeral nodes have reached ${most} bytes (zoetrope.maxEphemeralBytes)`;
+    if (!path.endsWith(STATS_NAME) || !path.startsWith("/zookeeper/quota/")) return null;
+    const counted = this.#newQuotas++ * this.#database.nodeCount;
+    return counted > MOST_COUNTED_NODES ? "its multi sets too many quotas for a tree of this size" : null;
   }
 
   #exceedsQuota(path: string, bytes: number, count: number): boolean {

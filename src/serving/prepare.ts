@@ -36,6 +36,8 @@ export interface Prepared {
   readonly txn: Txn;
   /** Header, record and digest, as written to the log and to PROPOSAL. */
   readonly entry: Buffer;
+  /** For the log: the limit of this server because of which the request failed; null if there is none. */
+  readonly exceeded: string | null;
 }
 
 /** Returns a copy of an entry that is valid as long as it is needed. */
@@ -104,7 +106,7 @@ export class Prepare {
     const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
     this.#reader.reset(bytes, 0, bytes.length);
     const left = this.#maxTxnBytes - MOST_ADDED_BYTES - bytes.length;
-    this.#change.aclGrowth.left = left;
+    this.#change.begin(left);
     this.records.lastContentCrc = 0;
     let body: TxnBody | ErrorCode;
     try {
@@ -130,7 +132,7 @@ export class Prepare {
     if (writer.offset > WRITER_SLAB_BYTES) writer.take();
     else writer.reset();
     takeDataFrom(entry, txn);
-    return { txn, entry };
+    return { txn, entry, exceeded: this.#change.exceeded };
   }
 
   /** Discards pending changes, because the leadership ended or the database was replaced. */

@@ -12,6 +12,7 @@ import { redactAcl } from "../tree/acl.ts";
 import type { Database } from "../tree/database.ts";
 import { setWatches } from "../tree/set-watches.ts";
 import type { WatchKind, WatchSelection, WatchTable } from "../tree/watch-table.ts";
+import { answerBytes, findMultiRead, MAX_MULTI_READ_BYTES } from "./answer-size.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { workOfRead } from "./cost.ts";
 import { endWithLongList } from "./long-list.ts";
@@ -20,11 +21,6 @@ import type { PendingRequest } from "./request-queue.ts";
 import type { ServingConfig } from "./serving-config.ts";
 
 const OPEN_ACL_KEY = -1;
-
-/** Estimated sizes of answers in bytes, for reads that wait for a write. */
-const SMALL_REPLY_BYTES = 128;
-const CHILD_NAME_BYTES = 24;
-const ACL_ENTRY_BYTES = 64;
 
 /** Offsets in a frame: length, xid, op, and then often the length of a path and the path. */
 const OP_OFFSET = 8;
@@ -37,12 +33,11 @@ export interface ReadsOptions {
   event(watcher: ClientConnection, type: EventType, path: string): void;
   /** Called when the watcher's watches use more memory than allowed. */
   watchesTooMuch(watcher: ClientConnection): void;
+  /** Called when a request is refused because its answer would have about so many bytes. */
+  refused(connection: ClientConnection, reason: string, bytes: number): void;
 }
 
-type ReadsConfig = Pick<ServingConfig, "skipAcl" | "watchMemoryBytes">;
-
-/** Maximum size of the answer to a multiRead, since a request of a few bytes can ask for megabytes. */
-const MAX_MULTI_READ_BYTES = 16 * 2 ** 20;
+type ReadsConfig = Pick<ServingConfig, "skipAcl" | "watchMemoryBytes" | "maxListBytes">;
 
 /**
  * Requests that this server answers from its own tree (the reading half of FinalRequestProcessor). getData and exists
@@ -55,6 +50,7 @@ export class Reads {
   readonly #counters: ServerCounters;
   readonly #options: ReadsOptions;
   readonly #watchMemoryBytes: number;
+  readonly #maxListBytes: number;
   /** If the present answer is a long list: the node whose children it lists. */
   #listed: Znode | null = null;
   readonly #reader = new JuteReader(Buffer.alloc(0));
@@ -72,6 +68,7 @@ export class Reads {
     this.#watches = watches;
     this.#skipAcl = config.skipAcl;
     this.#watchMemoryBytes = config.watchMemoryBytes;
+    this.#maxListBytes = config.maxListBytes;
     this.#counters = counters;
     this.#options = options;
   }
@@ -127,7 +124,7 @@ export class Reads {
 
   /** Estimates how long the answer takes; see cost.ts. */
   workOf(op: number, bytes: Buffer, at: number, end: number): number {
-    return workOfRead(op, end - at, this.estimate(op, bytes, at, end), this.#database);
+    return workOfRead(op, end - at, answerBytes(this.#database.tree, op, bytes, at, end), this.#database);
   }
 
   /**
@@ -151,21 +148,6 @@ export class Reads {
     }
     warmer.warm();
     return frames === 0 ? GROUP : frames;
-  }
-
-  /** Estimates the size of the answer in bytes. */
-  estimate(op: number, bytes: Buffer, at: number, end: number): number {
-    if (op === OpCode.multiRead) return (end - at) * SMALL_REPLY_BYTES;
-    if (!dependsOnNode(op)) return SMALL_REPLY_BYTES;
-    if (end - at < 4) return SMALL_REPLY_BYTES;
-    const pathEnd = at + 4 + bytes.readInt32BE(at);
-    if (pathEnd < at + 4 || pathEnd > end) return SMALL_REPLY_BYTES;
-    const { tree } = this.#database;
-    const node = tree.getByBytes(bytes, at + 4, pathEnd);
-    if (node === undefined) return SMALL_REPLY_BYTES;
-    if (op === OpCode.getData) return SMALL_REPLY_BYTES + tree.dataLength(node);
-    if (op === OpCode.getACL) return SMALL_REPLY_BYTES + ACL_ENTRY_BYTES * tree.acl(node).length;
-    return SMALL_REPLY_BYTES + CHILD_NAME_BYTES * tree.numChildren(node);
   }
 
   #record(connection: ClientConnection, writer: JuteWriter, op: number, bytes: Buffer): number {
@@ -246,8 +228,15 @@ export class Reads {
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
+    const isLong = tree.hasLongChildList(node);
+    if (isLong && tree.childListBytes(node) > this.#maxListBytes)
+      return this.#refuse(
+        connection,
+        "the list of children is too long (zoetrope.maxListBytes)",
+        tree.childListBytes(node),
+      );
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "child");
-    if (tree.hasManyChildren(node)) {
+    if (isLong) {
       this.#listed = node;
       return ErrorCode.OK;
     }
@@ -279,31 +268,20 @@ export class Reads {
     return ErrorCode.OK;
   }
 
-  /** Each read succeeds or fails on its own. There may be tens of thousands, so their paths do not become strings. */
+  #refuse(connection: ClientConnection, reason: string, bytes: number): number {
+    this.#options.refused(connection, reason, bytes);
+    return ErrorCode.MARSHALLINGERROR;
+  }
+
+  /** Each read succeeds or fails on its own. */
   #multiRead(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
-    const reader = this.#reader;
-    const { tree } = this.#database;
-    const types: number[] = [];
-    const nodes: (Znode | undefined)[] = [];
-    let answerBytes = 0;
-    for (;;) {
-      const type = reader.int();
-      const isEnd = reader.bool();
-      reader.int();
-      if (isEnd) break;
-      if (type !== OpCode.getData && type !== OpCode.getChildren) return ErrorCode.MARSHALLINGERROR;
-      const length = Math.max(0, reader.skip());
-      const pathEnd = reader.offset;
-      reader.bool();
-      const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
-      types.push(type);
-      nodes.push(node);
-      answerBytes += SMALL_REPLY_BYTES;
-      if (node === undefined) continue;
-      answerBytes += type === OpCode.getData ? tree.dataLength(node) : CHILD_NAME_BYTES * tree.numChildren(node);
-    }
-    if (answerBytes > MAX_MULTI_READ_BYTES) return ErrorCode.MARSHALLINGERROR;
-    for (let i = 0; i < nodes.length; i++) this.#readOfMulti(connection, writer, types[i] as number, nodes[i]);
+    const found = findMultiRead(this.#database.tree, bytes, this.#reader.offset, this.#reader.end);
+    if (found === null) return ErrorCode.MARSHALLINGERROR;
+    const { ops, nodes, answerBytes } = found;
+    if (answerBytes > MAX_MULTI_READ_BYTES)
+      return this.#refuse(connection, "the answer to its multiRead is longer than 16 MiB", answerBytes);
+    writer.expect(answerBytes);
+    for (let i = 0; i < nodes.length; i++) this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
     writeMultiEnd(writer);
     return ErrorCode.OK;
   }
@@ -415,10 +393,6 @@ export class Reads {
     if (this.#database.tree.aclKey(node) === OPEN_ACL_KEY || this.#skipAcl) return true;
     return this.#database.allows(node, perms, connection.authInfo);
   }
-}
-
-function dependsOnNode(op: number): boolean {
-  return op === OpCode.getData || op === OpCode.getChildren || op === OpCode.getChildren2 || op === OpCode.getACL;
 }
 
 function startsWithPath(op: number): boolean {

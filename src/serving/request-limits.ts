@@ -9,6 +9,11 @@ const LOW_WATER_BYTES = HIGH_WATER_BYTES / 2;
 /** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
 export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
 
+/** Whether the client has too much unread output. One long answer does not count, because it takes a while to read. */
+export function overflows(connection: ClientConnection): boolean {
+  return connection.unsent - connection.longAnswerBytes > OVERFLOW_BYTES;
+}
+
 /** Limits for concurrent requests. A connection that exceeds them is not read until it is below them again. */
 export class RequestLimits {
   /** Whether the number of concurrent requests is limited for all connections together. */

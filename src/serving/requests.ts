@@ -5,17 +5,18 @@ import { OpCode, Xid } from "../protocol/opcodes.ts";
 import type { Txn } from "../protocol/txn.ts";
 import type { HandlersOf } from "../runtime/hot-handlers.ts";
 import type { ApplyResult } from "../tree/database.ts";
+import { answerBytes } from "./answer-size.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { canBePaused, connectionTable, isPaused } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
-import { COSTLY_WORK, NOTABLE_WORK, Turn, WORK_OF_TURN, WORK_OF_WRITE, workOfRead, workOfWrite } from "./cost.ts";
+import { COSTLY_WORK, Turn, WORK_OF_WRITE, workOfIdentities, workOfRead, workOfWrite } from "./cost.ts";
 import type { Logins } from "./logins.ts";
 import { Orphans } from "./orphaned-writes.ts";
 import { PausedConnections } from "./paused-connections.ts";
 import { isSetWatches, LOOK_AHEAD_FROM_BYTES, type Reads } from "./reads.ts";
 import { beginReply, endReply } from "./reply.ts";
 import { isThrottlable, kindOf, mayBeCostly, RequestKind } from "./request-kinds.ts";
-import { OVERFLOW_BYTES, RequestLimits } from "./request-limits.ts";
+import { HIGH_WATER_BYTES, overflows, RequestLimits } from "./request-limits.ts";
 import { isCostly, isRunnable, KeptBytes, PendingRequest } from "./request-queue.ts";
 import { maySubmitAgain } from "./resubmission.ts";
 import type { ServingOptions } from "./serving-options.ts";
@@ -306,10 +307,8 @@ export class Requests {
   ): void {
     const size = this.#reads.answer(connection, op === OpCode.ping ? Xid.ping : xid, op, bytes, at, end);
     this.#options.counters.reads++;
-    const work = workOfRead(op, end - at, size, this.#options.database);
-    connection.work += connection.weight * work;
-    const wasCounted = work >= COSTLY_WORK && mayBeCostly(op);
-    if (work >= NOTABLE_WORK && !wasCounted && !this.#turn.counts(work)) connection.work += WORK_OF_TURN;
+    if (size > HIGH_WATER_BYTES) connection.longAnswerBytes = Math.max(connection.longAnswerBytes, size);
+    this.#turn.answered(connection, op, workOfRead(op, end - at, size, this.#options.database));
     this.replied(connection, op, xid, this.#options.database.lastProcessedZxid, size, receivedMs);
   }
 
@@ -331,7 +330,7 @@ export class Requests {
   // ---- requests that wait
 
   #write(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): void {
-    const work = workOfWrite(op, bytes, start, end) + connection.workOfEvents;
+    const work = workOfWrite(op, bytes, start, end) + connection.workOfEvents + workOfIdentities(connection);
     // After a sync: the commit could overtake it; a read between the two would then see a write that was sent after it.
     // Besides, nobody may keep the costly requests of others waiting with a stream of costly writes.
     if (connection.queue.syncs > 0 || (work >= COSTLY_WORK && this.#turn.someWait)) {
@@ -360,11 +359,12 @@ export class Requests {
     const request = this.#kept.request(xid, OpCode.sync, this.nowMs, bytes, start, end, end - start);
     this.#await(connection, request);
     connection.queue.syncs++;
+    connection.work += workOfIdentities(connection);
     this.#forward(connection, request, bytes, start, end);
   }
 
   #enqueue(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): void {
-    const answer = this.#reads.estimate(op, bytes, start, end);
+    const answer = answerBytes(this.#options.database.tree, op, bytes, start, end);
     const work = workOfRead(op, end - start, answer, this.#options.database);
     this.#push(connection, this.#kept.request(xid, op, this.nowMs, bytes, start, end, end - start + answer, work));
   }
@@ -390,9 +390,8 @@ export class Requests {
         return this.#connections.end(connection);
       }
       this.#answer(connection, head.xid, head.op, head.bytes, head.start, head.end, head.receivedMs);
-      const { unsent } = connection;
-      if (unsent > OVERFLOW_BYTES)
-        return this.#connections.disconnect(connection, "it does not read its answers", unsent);
+      if (overflows(connection))
+        return this.#connections.disconnect(connection, "it does not read its answers", connection.unsent);
     }
   }
 

@@ -2,11 +2,14 @@
  * Storage of znodes: each has a record of integers and a cell of the arena for name and data. Siblings are linked to
  * each other, and an index maps paths to nodes. The rest of this folder refers to nodes by number.
  */
+
 import { assert } from "../runtime/assert.ts";
 import { Arena } from "./arena.ts";
+import { ChildLists } from "./child-lists.ts";
 import { crc32, crc32Words } from "./crc32.ts";
 import { PathIndex } from "./path-index.ts";
 import { LONG_PATH_BYTES, RecentPath } from "./recent-path.ts";
+import { TextMap } from "./text-map.ts";
 import {
   ACL,
   CELL,
@@ -46,18 +49,16 @@ export interface TreeCursor {
 export class ZnodeStore extends ZnodeRecords {
   arena = new Arena();
   readonly cursors: TreeCursor[] = [];
-  /** The node whose children were listed last, until they change. */
-  listed: Znode = NO_NODE;
+  childLists = new ChildLists();
   /** Snapshots started so far. */
   snapshotsStarted = 0;
   readonly #digest: boolean;
   readonly #index: PathIndex = new PathIndex(this);
   /**
    * Nodes whose chain in the index was full, by path with one character per byte. An attacker can easily create
-   * thousands of paths with the same CRC-32, and searching them in a chain would block the server; a Map hashes strings
-   * with a secret seed.
+   * thousands of paths with the same CRC-32, and searching them in a chain would block the server.
    */
-  readonly #crowded = new Map<string, Znode>();
+  readonly #crowded = new TextMap<Znode>();
   readonly #recent = new RecentPath();
   #count = 0;
   #bytes = 0;
@@ -76,7 +77,7 @@ export class ZnodeStore extends ZnodeRecords {
     this.#index.reset();
     this.#crowded.clear();
     this.#recent.clear();
-    this.listed = NO_NODE;
+    this.childLists = new ChildLists();
     this.releaseAll();
     this.#bytes = 0;
     this.#addRoot();
@@ -415,7 +416,7 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   #link(parent: Znode, node: Znode): void {
-    if (parent === this.listed) this.listed = NO_NODE;
+    this.childLists.changed(parent, this.nameLength(node), 1);
     const next = this.word(parent, FIRST_CHILD) as Znode;
     this.setWord(node, PARENT, parent);
     this.setWord(node, NEXT_SIBLING, next);
@@ -426,7 +427,7 @@ export class ZnodeStore extends ZnodeRecords {
 
   #unlink(node: Znode): void {
     const parent = this.parent(node);
-    if (parent === this.listed) this.listed = NO_NODE;
+    this.childLists.changed(parent, this.nameLength(node), -1);
     const next = this.nextSibling(node);
     const previous = this.word(node, PREVIOUS_SIBLING) as Znode;
     if (previous === NO_NODE) this.setWord(parent, FIRST_CHILD, next);

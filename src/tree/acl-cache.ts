@@ -2,9 +2,11 @@
  * ACL lists, each stored once per tree under a key that nodes refer to (ReferenceCountedACLCache). Lists are equal if
  * their entries are equal and in the same order. Keys are never reused, so that a running snapshot can rely on them.
  */
+
 import type { Acl } from "../../spec/vocabulary.ts";
 import { Perms } from "../protocol/opcodes.ts";
 import { assert } from "../runtime/assert.ts";
+import { TextMap } from "../store/text-map.ts";
 
 /** Key of world:anyone ALL, which is never in a snapshot's map. */
 export const OPEN_ACL_KEY = -1;
@@ -20,7 +22,7 @@ interface CachedAcl {
 const MAX_KEY = 2 ** 31 - 1;
 
 export class AclCache {
-  readonly #byText = new Map<string, CachedAcl>();
+  readonly #byText = new TextMap<CachedAcl>();
   readonly #byKey = new Map<number, CachedAcl>();
   #lastKey = 0;
 
@@ -34,6 +36,11 @@ export class AclCache {
     const cached = this.#byKey.get(key);
     assert(cached !== undefined, "A node's ACL is in the cache.");
     return cached.acl;
+  }
+
+  /** Approximate size of the encoded list; 0 for the open one. */
+  bytes(key: number): number {
+    return this.#byKey.get(key)?.text.length ?? 0;
   }
 
   /** Returns the key of this list and increments its use count. */

@@ -1,8 +1,10 @@
 /**
- * Index of long ACLs by identity. A check then costs one lookup per identity of the client instead of comparing each
+ * Index of an ACL by identity. A check then costs one lookup per identity of the client instead of comparing each
  * with up to forty thousand entries.
  */
+
 import type { Acl, Id } from "../../spec/vocabulary.ts";
+import { Perms } from "../protocol/opcodes.ts";
 import { matchesIp } from "./ip-pattern.ts";
 
 const MOST_ADDRESSES_KEPT = 1024;
@@ -22,7 +24,8 @@ export function granted(acl: readonly Acl[], ids: readonly Id[]): number {
 
 class AclIndex {
   #anyone = 0;
-  readonly #byId = new Map<string, number>();
+  /** Permissions by scheme and id. */
+  readonly #byId = new Map<string, Map<string, number>>();
   readonly #patterns: Acl[] = [];
   /** Permissions by client address, for addresses that have been checked before. */
   readonly #byAddress = new Map<string, number>();
@@ -35,8 +38,8 @@ class AclIndex {
       if (entry.scheme === "world" && entry.id === "anyone") this.#anyone |= entry.perms;
       else if (entry.scheme === "ip") this.#patterns.push(entry);
       else {
-        const key = keyOf(entry);
-        this.#byId.set(key, (this.#byId.get(key) ?? 0) | entry.perms);
+        const ofScheme = this.#byId.get(entry.scheme) ?? new Map<string, number>();
+        this.#byId.set(entry.scheme, ofScheme.set(entry.id, (ofScheme.get(entry.id) ?? 0) | entry.perms));
       }
     }
   }
@@ -45,13 +48,17 @@ class AclIndex {
     // Lists of identities are replaced, never changed, and the same client often asks again.
     if (ids === this.#askedFor) return this.#answered;
     let perms = this.#anyone;
-    for (const id of ids) perms |= id.scheme === "ip" ? this.#toAddress(id.id) : (this.#byId.get(keyOf(id)) ?? 0);
+    for (const { scheme, id } of ids) {
+      if (scheme === "super") perms |= Perms.ALL;
+      else perms |= scheme === "ip" ? this.#toAddress(id) : (this.#byId.get(scheme)?.get(id) ?? 0);
+    }
     this.#askedFor = ids;
     this.#answered = perms;
     return perms;
   }
 
   #toAddress(address: string): number {
+    if (this.#patterns.length === 0) return 0;
     const known = this.#byAddress.get(address);
     if (known !== undefined) return known;
     let perms = 0;
@@ -60,9 +67,4 @@ class AclIndex {
     this.#byAddress.set(address, perms);
     return perms;
   }
-}
-
-/** The separator is unambiguous, since a scheme contains no space. */
-function keyOf({ scheme, id }: Id): string {
-  return `${scheme} ${id}`;
 }

@@ -4,10 +4,10 @@
  */
 import type { Acl, Id } from "../../spec/vocabulary.ts";
 import { granted } from "./acl-index.ts";
-import { isIpPattern, matchesIp } from "./ip-pattern.ts";
+import { isIpPattern } from "./ip-pattern.ts";
 
-/** Number of entries from which an index is used. */
-const LONG_ACL = 16;
+/** If entries and identities make more pairs than this, an index is used. */
+const MOST_PAIRS = 32;
 /** Encoded size of an entry without its two texts. */
 const PERMS_AND_LENGTHS_BYTES = 12;
 
@@ -19,17 +19,20 @@ export { OPEN_ACL, OPEN_ACL_KEY } from "./acl-cache.ts";
  */
 export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
   if (acl.length === 0) return true;
+  if (isAnyone(acl[0]!) && (acl[0]!.perms & perms) !== 0) return true;
+  if (acl.length * (ids.length || 1) > MOST_PAIRS) return (granted(acl, ids) & perms) !== 0;
   for (let i = 0; i < ids.length; i++) {
     if (ids[i]!.scheme === "super") return true;
   }
-  if (acl.length > LONG_ACL) return (granted(acl, ids) & perms) !== 0;
   for (let i = 0; i < acl.length; i++) {
     const entry = acl[i]!;
     if ((entry.perms & perms) === 0) continue;
     if (isAnyone(entry)) return true;
+    // The index remembers which addresses match, so that they are not parsed for each check.
+    if (entry.scheme === "ip") return (granted(acl, ids) & perms) !== 0;
     for (let j = 0; j < ids.length; j++) {
       const id = ids[j]!;
-      if (id.scheme === entry.scheme && matches(entry, id.id)) return true;
+      if (id.scheme === entry.scheme && id.id === entry.id) return true;
     }
   }
   return false;
@@ -126,9 +129,4 @@ function isDigestId(id: string): boolean {
   const parts = id.split(":");
   while (parts.length > 0 && parts.at(-1) === "") parts.pop();
   return parts.length === 2;
-}
-
-/** Schemes of other servers (sasl, x509) may be in their snapshots; for all of them, equal ids match. */
-function matches(entry: Acl, id: string): boolean {
-  return entry.scheme === "ip" ? matchesIp(entry.id, id) : entry.id === id;
 }

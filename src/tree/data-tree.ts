@@ -58,10 +58,8 @@ export interface NodeNumbers extends Mutable<StoredStat> {
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const TWO_32 = 2 ** 32;
-/** With more children than this, the names need more memory than a writer starts with. */
-const MANY_CHILDREN = 4096;
-/** Estimated size of a child's name with its length field. */
-const CHILD_BYTES = 16;
+/** A longer list of children needs more memory than a writer starts with. */
+const LONG_LIST_BYTES = 96 * 1024;
 
 export class DataTree {
   /** Prefetches nodes for callers that know several upcoming reads. */
@@ -99,9 +97,9 @@ export class DataTree {
   path(node: Znode): string {
     if (node === ROOT) return "/";
     const length = this.#store.pathBytes(node);
-    const bytes = Buffer.allocUnsafe(length);
+    const bytes = this.#path.room(length);
     this.#store.writePathBefore(node, bytes, length);
-    return bytes.toString("utf8");
+    return bytes.toString("utf8", 0, length);
   }
 
   /** Writes the path of a node that is not the root, without creating a string. */
@@ -147,6 +145,11 @@ export class DataTree {
 
   acl(node: Znode): readonly Acl[] {
     return this.#acls.list(this.aclKey(node));
+  }
+
+  /** Approximate size of the encoded ACL. */
+  aclBytes(node: Znode): number {
+    return this.#acls.bytes(this.aclKey(node));
   }
 
   version(node: Znode): number {
@@ -310,9 +313,14 @@ export class DataTree {
     writer.rawRange(this.#store.cellBytes(node), from, from + length);
   }
 
+  /** Estimated size of the encoded list of children. */
+  childListBytes(node: Znode): number {
+    return this.#store.childLists.bytes(node, this.numChildren(node));
+  }
+
   /** Whether the list of children is so long that clients should share it: see `childList`. */
-  hasManyChildren(node: Znode): boolean {
-    return this.#store.word(node, CHILD_COUNT) > MANY_CHILDREN;
+  hasLongChildList(node: Znode): boolean {
+    return this.childListBytes(node) > LONG_LIST_BYTES;
   }
 
   /**
@@ -320,12 +328,12 @@ export class DataTree {
    * memory.
    */
   childList(node: Znode): Buffer {
-    const known = this.#store.listed === node ? this.#list?.deref() : undefined;
+    const known = this.#store.childLists.listed === node ? this.#list?.deref() : undefined;
     if (known !== undefined) return known;
-    const writer = new JuteWriter();
+    const writer = new JuteWriter(this.childListBytes(node));
     this.writeChildren(writer, node);
     const list = writer.take();
-    this.#store.listed = node;
+    this.#store.childLists.listed = node;
     this.#list = new WeakRef(list);
     return list;
   }
@@ -335,7 +343,6 @@ export class DataTree {
     const store = this.#store;
     const count = store.word(node, CHILD_COUNT);
     writer.vectorCount(count);
-    if (count > MANY_CHILDREN) writer.expect(count * CHILD_BYTES);
     for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
       const length = store.nameLength(child);
       const from = store.cellOffset(child);

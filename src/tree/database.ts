@@ -126,6 +126,7 @@ export class Database {
     const wanted = Buffer.from(prefix);
     const at = writer.offset;
     let count = 0;
+    if (prefix === "") writer.expect(this.owned.pathBytesOf(session));
     writer.vectorCount(0);
     for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
       if (wanted.length > 0 && !this.store.pathStartsWith(node, wanted)) continue;
@@ -142,6 +143,11 @@ export class Database {
 
   get ephemeralCount(): number {
     return this.owned.ephemeralCount;
+  }
+
+  /** Total length of the paths of all ephemeral nodes. */
+  get ephemeralPathBytes(): number {
+    return this.owned.ephemeralPathBytes;
   }
 
   forEachContainer(visit: (node: Znode) => void): void {
@@ -288,10 +294,11 @@ export class Database {
   #closeSession(txn: Txn, paths: readonly string[] | null): void {
     const { owned } = this;
     const { sessionId, zxid } = txn;
-    for (let first = owned.firstOf(sessionId); first !== NO_NODE; first = owned.firstOf(sessionId)) {
-      // The list's first node is removed last, because each removal of a first node looks for the session's list.
-      const second = owned.next(first);
-      this.#deleteNode(second === NO_NODE ? first : second, zxid);
+    for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
+      // Only during replay can the node have children, which are deleted with it and may be next in the list.
+      const next = this.tree.numChildren(node) === 0 ? owned.next(node) : null;
+      this.#deleteNode(node, zxid);
+      node = next ?? owned.firstOf(sessionId);
     }
     if (paths !== null) {
       for (const path of paths) this.#delete(path, zxid);

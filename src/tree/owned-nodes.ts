@@ -5,11 +5,22 @@ import { NEXT_OWNED, NO_NODE, OWNER, PREVIOUS_OWNED } from "../store/znode-recor
 import type { ZnodeStore } from "../store/znode-store.ts";
 import { joinHalves, kindOfOwner, ttlOf } from "./ephemeral-owner.ts";
 
+/** The ephemeral nodes of one session, whose id has the halves `high` and `low`. */
+interface SessionNodes {
+  readonly high: number;
+  readonly low: number;
+  first: Znode;
+  pathBytes: number;
+}
+
 export class OwnedNodes {
   readonly #store: ZnodeStore;
   readonly #extendedTypes: boolean;
-  /** First node of each session's list. */
-  readonly #bySession = new Map<bigint, Znode>();
+  readonly #bySession = new Map<bigint, SessionNodes>();
+  /** The list that was changed last. One txn may change it thousands of times. */
+  #recent: SessionNodes | null = null;
+  /** Total length of the paths of all ephemeral nodes. */
+  ephemeralPathBytes = 0;
   #firstContainer = NO_NODE;
   #firstTtl = NO_NODE;
   #ephemerals = 0;
@@ -31,7 +42,12 @@ export class OwnedNodes {
   }
 
   firstOf(session: bigint): Znode {
-    return this.#bySession.get(session) ?? NO_NODE;
+    return this.#bySession.get(session)?.first ?? NO_NODE;
+  }
+
+  /** Total length of the paths of the session's nodes. */
+  pathBytesOf(session: bigint): number {
+    return this.#bySession.get(session)?.pathBytes ?? 0;
   }
 
   next(node: Znode): Znode {
@@ -66,9 +82,9 @@ export class OwnedNodes {
         this.#firstTtl = this.#push(node, this.#firstTtl);
         return;
       case "ephemeral": {
-        const session = joinHalves(high, low);
-        this.#bySession.set(session, this.#push(node, this.firstOf(session)));
-        this.#ephemerals++;
+        const list = this.#listOf(high, low);
+        list.first = this.#push(node, list.first);
+        this.#count(list, node, 1);
       }
     }
   }
@@ -78,7 +94,7 @@ export class OwnedNodes {
     const low = this.#store.word(node, OWNER + 1);
     const kind = kindOfOwner(high, low, this.#extendedTypes);
     if (kind === "persistent") return;
-    if (kind === "ephemeral") this.#ephemerals--;
+    if (kind === "ephemeral") this.#count(this.#listOf(high, low), node, -1);
     const next = this.next(node);
     if (this.#cursors.size > 0) for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
     const previous = this.#store.word(node, PREVIOUS_OWNED) as Znode;
@@ -86,8 +102,11 @@ export class OwnedNodes {
     if (previous !== NO_NODE) this.#store.setWord(previous, NEXT_OWNED, next);
     else if (kind === "container") this.#firstContainer = next;
     else if (kind === "ttl") this.#firstTtl = next;
-    else if (next !== NO_NODE) this.#bySession.set(joinHalves(high, low), next);
-    else this.#bySession.delete(joinHalves(high, low));
+    else if (next !== NO_NODE) this.#listOf(high, low).first = next;
+    else {
+      this.#bySession.delete(joinHalves(high, low));
+      this.#recent = null;
+    }
   }
 
   forEachContainer(visit: (node: Znode) => void): void {
@@ -107,6 +126,25 @@ export class OwnedNodes {
     this.#firstContainer = NO_NODE;
     this.#firstTtl = NO_NODE;
     this.#ephemerals = 0;
+    this.ephemeralPathBytes = 0;
+    this.#recent = null;
+  }
+
+  /** Creates the list if the session has none. */
+  #listOf(high: number, low: number): SessionNodes {
+    if (this.#recent?.high === high && this.#recent.low === low) return this.#recent;
+    const session = joinHalves(high, low);
+    const known = this.#bySession.get(session);
+    this.#recent = known ?? { high, low, first: NO_NODE, pathBytes: 0 };
+    if (known === undefined) this.#bySession.set(session, this.#recent);
+    return this.#recent;
+  }
+
+  #count(list: SessionNodes, node: Znode, change: 1 | -1): void {
+    const bytes = change * this.#store.pathBytes(node);
+    list.pathBytes += bytes;
+    this.ephemeralPathBytes += bytes;
+    this.#ephemerals += change;
   }
 
   #push(node: Znode, first: Znode): Znode {

@@ -12,8 +12,12 @@ import type { ZnodeStore } from "../store/znode-store.ts";
 const QUOTA_ROOT = Buffer.from("/zookeeper/quota");
 const QUOTA_ROOT_CRC = crc32(QUOTA_ROOT, 0, QUOTA_ROOT.length, 0);
 const LIMITS = Buffer.from("/zookeeper_limits");
-const STATS = Buffer.from("/zookeeper_stats");
+/** When a quota's node with this name is created, all nodes below the quota's path are counted. */
+export const STATS_NAME = "/zookeeper_stats";
+const STATS = Buffer.from(STATS_NAME);
 const SLASH = 0x2f;
+/** Limits and usage are parsed for each write below the quota. All four numbers take less than half of this. */
+const LONGEST_TEXT_BYTES = 256;
 
 /** Content of `zookeeper_limits` and `zookeeper_stats` (StatsTrack). -1: no limit. */
 export interface StatsTrack {
@@ -43,7 +47,8 @@ export function parseStats(text: string): StatsTrack {
 
 /** Whether the data can be parsed as limits. Unknown keys are allowed, as in Apache; empty text means no limits. */
 export function areLimits(data: Buffer | null): boolean {
-  return data === null || /^(\w+=[+-]?\d*=?([,;]+|$))*$/.test(data.toString("latin1"));
+  if (data === null) return true;
+  return data.length <= LONGEST_TEXT_BYTES && /^(\w+=[+-]?\d*=?([,;]+|$))*$/.test(data.toString("latin1"));
 }
 
 /** Text of `zookeeper_stats`. */
@@ -183,7 +188,7 @@ export class Quotas {
     const node = this.#child(quota, name);
     if (node === NO_NODE) return null;
     const from = this.#store.dataOffset(node);
-    const length = Math.max(0, this.#store.word(node, DATA_LENGTH));
+    const length = Math.min(LONGEST_TEXT_BYTES, Math.max(0, this.#store.word(node, DATA_LENGTH)));
     return parseStats(this.#store.cellBytes(node).toString("utf8", from, from + length));
   }
 

@@ -1,6 +1,6 @@
 import { EventType } from "../protocol/watch-events.ts";
 import type { DataTree } from "./data-tree.ts";
-import type { WatchKind, WatchTable } from "./watch-table.ts";
+import { type WatchKind, type WatchTable, weightOf } from "./watch-table.ts";
 
 type Paths = readonly (string | null)[] | null;
 
@@ -39,7 +39,8 @@ export function* setWatches<W extends object>(
       const event = missed(path);
       if (event === null) watches.add(watcher, path, kind);
       else missedEvent(watcher, event, path);
-      if (--left > 0) continue;
+      left -= weightOf(path);
+      if (left > 0) continue;
       left = WATCHES_OF_PIECE;
       yield;
     }

@@ -2,7 +2,9 @@
  * Watch registrations as records of integers: each is in the list of its path and in the list of its watcher, and is
  * found through a hash of the pair. A registration takes 36 bytes; a watched path takes a string and two words.
  */
+
 import { assert } from "../runtime/assert.ts";
+import { TextMap } from "../store/text-map.ts";
 
 /** Offsets in a record, in words. Record 0 means none. */
 const PATH = 0;
@@ -43,11 +45,11 @@ export class WatchRecords<W extends object> {
   #freeRecord = 0;
   count = 0;
   #buckets = new Int32Array(64);
-  #pathNumbers = new Numbers();
-  readonly #numberOfPath = new Map<string, number>();
+  readonly #pathNumbers = new Numbers();
+  readonly #numberOfPath = new TextMap<number>();
   readonly #paths: (string | null)[] = [];
   readonly #firstOfPath: number[] = [];
-  #watcherNumbers = new Numbers();
+  readonly #watcherNumbers = new Numbers();
   readonly #numberOfWatcher = new Map<W, number>();
   readonly #watchers: (W | null)[] = [];
   readonly #firstOfWatcher: number[] = [];
@@ -112,7 +114,7 @@ export class WatchRecords<W extends object> {
 
   /** Watched paths with the first record of each. */
   *paths(): Generator<readonly [string, number]> {
-    for (const [path, number] of this.#numberOfPath) yield [path, this.#firstOfPath[number]!];
+    for (const [path, number] of this.#numberOfPath.entries()) yield [path, this.#firstOfPath[number]!];
   }
 
   /** Number of paths or watchers that have a record with one of these bits. Takes a few ms per million records. */
@@ -161,22 +163,20 @@ export class WatchRecords<W extends object> {
     this.count--;
   }
 
-  clear(): void {
-    this.#words = new Int32Array(64 << RECORD_BITS);
-    this.#records = 1;
-    this.#freeRecord = 0;
-    this.count = 0;
-    this.#buckets = new Int32Array(64);
-    this.#pathNumbers = new Numbers();
-    this.#numberOfPath.clear();
-    this.#paths.length = 0;
-    this.#firstOfPath.length = 0;
-    this.#watcherNumbers = new Numbers();
-    this.#numberOfWatcher.clear();
-    this.#watchers.length = 0;
-    this.#firstOfWatcher.length = 0;
-    this.#gathered.length = 0;
-    this.#bytes.length = 0;
+  /** Whether megabytes are unused, and the rest can be copied in a few milliseconds. */
+  get isMostlyUnused(): boolean {
+    return this.#records > 65_536 && this.count < 8192;
+  }
+
+  /** A copy without unused memory. The records of each watcher keep their order. */
+  compacted(): WatchRecords<W> {
+    const copy = new WatchRecords<W>();
+    for (const watcher of this.#numberOfWatcher.keys()) {
+      const records: number[] = [];
+      for (let at = this.firstOfWatcher(watcher); at !== 0; at = this.nextOfWatcher(at)) records.push(at);
+      for (const record of records.reverse()) copy.setBits(copy.ensure(watcher, this.path(record)), this.bits(record));
+    }
+    return copy;
   }
 
   #numberWatcher(watcher: W): number {

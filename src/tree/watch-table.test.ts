@@ -292,5 +292,18 @@ test("a hundred thousand watches are added and removed without iterating over al
   for (const connection of connections.slice(0, 5000)) watches.removeWatcher(connection);
   watches.nodeDataChanged("/hot", ZXID);
   expect(events).toBe(5000);
+  while (watches.sweep());
   expect(watches.watchCount).toBe(50_000);
+});
+
+test("the watches that are left after most were removed keep their order and their kind", () => {
+  const { watches, take } = table();
+  watches.add(ann, "/b", "data");
+  for (let i = 0; i < 70_000; i++) watches.add(bob, `/${i}`, "data");
+  watches.add(ann, "/a", "persistentRecursive");
+  watches.removeWatcher(bob);
+  while (watches.sweep());
+  expect(watches.dataWatchesOf(ann)).toEqual(["/b", "/a"]);
+  for (const path of ["/b", "/b", "/a/x", "/a/x", "/1"]) watches.nodeDataChanged(path, ZXID);
+  expect(take()).toEqual(["ann: dataChanged /b", "ann: dataChanged /a/x", "ann: dataChanged /a/x"]);
 });

@@ -7,8 +7,10 @@
  * lost after one event (ZOOKEEPER-4466). Here they coexist, as from 3.9 on. Removal selects by table, whatever the
  * mode, as in 3.8.
  */
+
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { EventType } from "../protocol/watch-events.ts";
+import { RadixTree } from "../store/radix-tree.ts";
 import { WatchRecords } from "./watch-records.ts";
 
 /** Called by the database while it applies a txn. */
@@ -56,15 +58,27 @@ const BITS_OF_SELECTION: Readonly<Record<WatchSelection, number>> = {
   any: DATA_TABLE | CHILD_TABLE,
 };
 
+/** Removing so many registrations takes one or two milliseconds. */
+const REMOVALS_OF_TURN = 2000;
+
+/** A watch on this path may take as long to add or remove as so many on short paths. */
+export function weightOf(path: string): number {
+  return 1 + (path.length >>> 6);
+}
+
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
-  readonly #records = new WatchRecords<W>();
+  #records = new WatchRecords<W>();
   /** Recipients of the present event. They are collected first, because the sink may change the table. */
   readonly #reached: W[] = [];
   #dataWatches = 0;
   #childWatches = 0;
-  /** Lengths of the paths with recursive watches, and how many watches have each. */
-  readonly #recursiveLengths = new Map<number, number>();
+  /** The paths with recursive watches, and how many watches each has. */
+  readonly #recursive = new RadixTree<number>();
+  /** Watchers that were removed, but still have registrations, which no event reaches. */
+  readonly #leaving = new Set<W>();
+  /** Number of registrations that may still be removed before the next `sweep`. */
+  #removalsLeft = REMOVALS_OF_TURN;
 
   constructor(sink: WatchSink<W>) {
     this.#sink = sink;
@@ -75,6 +89,8 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   add(watcher: W, path: string, kind: WatchKind): void {
+    // Registrations must not be added faster than old ones are removed.
+    if (this.#leaving.size > 0) this.#removalsLeft += weightOf(path);
     const record = this.#records.ensure(watcher, path);
     this.#setBits(record, this.#records.bits(record) | BITS_OF_KIND[kind]);
   }
@@ -98,14 +114,24 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return true;
   }
 
-  /** Called when the connection closed. Takes time proportional to this watcher's registrations. */
+  /**
+   * Called when the connection closed: the watcher gets no more events. If there are thousands of registrations to
+   * remove, `sweep` continues with them.
+   */
   removeWatcher(watcher: W): void {
-    let record = this.#records.firstOfWatcher(watcher);
-    while (record !== 0) {
-      const next = this.#records.nextOfWatcher(record);
-      this.#setBits(record, 0);
-      record = next;
+    if (!this.#removeSome(watcher)) this.#leaving.add(watcher);
+  }
+
+  /** To be called at the end of each turn. Returns whether registrations of removed watchers are left for the next. */
+  sweep(): boolean {
+    for (const watcher of this.#leaving) {
+      if (!this.#removeSome(watcher)) break;
+      this.#leaving.delete(watcher);
     }
+    this.#removalsLeft = REMOVALS_OF_TURN;
+    if (this.#leaving.size > 0) return true;
+    if (this.#records.isMostlyUnused) this.#records = this.#records.compacted();
+    return false;
   }
 
   /** Triggers NodeCreated, then NodeChildrenChanged on the parent. */
@@ -132,13 +158,10 @@ export class WatchTable<W extends object> implements WatchTriggers {
     const records = this.#records;
     records.startGathering();
     this.#gather(path, reachedBy(type), type);
-    if (this.#recursiveLengths.size > 0 && type !== EventType.childrenChanged) {
+    if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
       const mask = type === EventType.deleted ? RECURSIVE : RECURSIVE_DATA;
-      // Of a path with thousands of levels, only levels that have recursive watches are looked up.
-      for (const length of this.#recursiveLengths.keys()) {
-        if (length === 1 && path.length > 1) this.#gather("/", mask, type);
-        else if (path[length] === "/") this.#gather(path.slice(0, length), mask, type);
-      }
+      for (const above of this.#recursive.prefixesOf(path))
+        if (above === "/" || path[above.length] === "/") this.#gather(above, mask, type);
     }
     const reached = this.#reached;
     if (reached.length === 0) return;
@@ -186,10 +209,23 @@ export class WatchTable<W extends object> implements WatchTriggers {
 
   /** Removes all watches. */
   clear(): void {
-    this.#records.clear();
+    this.#records = new WatchRecords();
     this.#dataWatches = 0;
     this.#childWatches = 0;
-    this.#recursiveLengths.clear();
+    this.#recursive.clear();
+    this.#leaving.clear();
+  }
+
+  /** Returns whether all registrations of the watcher are removed now. */
+  #removeSome(watcher: W): boolean {
+    let record = this.#records.firstOfWatcher(watcher);
+    while (record !== 0 && this.#removalsLeft > 0) {
+      this.#removalsLeft -= weightOf(this.#records.path(record));
+      const next = this.#records.nextOfWatcher(record);
+      this.#setBits(record, 0);
+      record = next;
+    }
+    return record === 0;
   }
 
   #gather(path: string, mask: number, type: EventType): void {
@@ -200,8 +236,9 @@ export class WatchTable<W extends object> implements WatchTriggers {
       const bits = records.bits(record);
       if ((bits & mask) !== 0) {
         const watcher = records.watcher(record);
-        if (records.gatherOnce(record)) this.#reached.push(watcher);
-        const spent = bits & spentBy(type) & mask;
+        const hasLeft = this.#leaving.size > 0 && this.#leaving.has(watcher);
+        if (!hasLeft && records.gatherOnce(record)) this.#reached.push(watcher);
+        const spent = hasLeft ? bits : bits & spentBy(type) & mask;
         if (spent !== 0) this.#setBits(record, bits & ~spent);
       }
       record = next;
@@ -214,15 +251,15 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.#dataWatches += one(bits & DATA_TABLE) - one(before & DATA_TABLE);
     this.#childWatches += one(bits & CHILD_TABLE) - one(before & CHILD_TABLE);
     const recursive = one(bits & RECURSIVE) - one(before & RECURSIVE);
-    if (recursive !== 0) this.#countRecursive(this.#records.path(record).length, recursive);
+    if (recursive !== 0) this.#countRecursive(this.#records.path(record), recursive);
     if (bits === 0) this.#records.remove(record);
     else this.#records.setBits(record, bits);
   }
 
-  #countRecursive(length: number, change: number): void {
-    const count = (this.#recursiveLengths.get(length) ?? 0) + change;
-    if (count === 0) this.#recursiveLengths.delete(length);
-    else this.#recursiveLengths.set(length, count);
+  #countRecursive(path: string, change: number): void {
+    const count = (this.#recursive.get(path) ?? 0) + change;
+    if (count === 0) this.#recursive.delete(path);
+    else this.#recursive.set(path, count);
   }
 }
 
