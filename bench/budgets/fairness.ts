@@ -30,12 +30,17 @@ export interface Fairness {
   readonly workMs: number;
 }
 
-/** `busy`: what the busy client sends, "reads" or "writes". */
-export async function measureFairness(port: number, pid: number, busy: string): Promise<readonly Fairness[]> {
+/** `busy`: what the busy client sends, "reads" or "writes", to `busyPort`. */
+export async function measureFairness(
+  port: number,
+  pid: number,
+  busy: string,
+  busyPort = port,
+): Promise<readonly Fairness[]> {
   const session = await WireSession.open({ port, timeoutMs: 10_000 });
   const ask = asker(session);
   await ask(create(PATH));
-  const child = fork(BUSY, [String(port), busy]);
+  const child = fork(BUSY, [String(busyPort), busy]);
   await new Promise((resolve) => child.once("message", resolve));
   const alone = KINDS.map((): number[] => []);
   const besides = KINDS.map((): number[] => []);

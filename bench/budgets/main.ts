@@ -88,21 +88,28 @@ await runCommand(USAGE, async (args) => {
   }
   for (const busy of BUSY.filter(chosen)) {
     await using ensemble = await startEnsemble({ servers: 1, kind, settings: SETTINGS });
-    failed = !(await compare(busy, ensemble)) || failed;
+    await using separate = await startEnsemble({ servers: 1, kind, settings: SETTINGS });
+    failed = !(await compare(busy, ensemble, separate)) || failed;
   }
   return failed ? 1 : 0;
 });
 
-async function compare({ name, sends }: (typeof BUSY)[number], ensemble: Ensemble): Promise<boolean> {
+/** The same load on a `separate` server shows how much of the delay comes from sharing the machine. */
+async function compare(
+  { name, sends }: (typeof BUSY)[number],
+  ensemble: Ensemble,
+  separate: Ensemble,
+): Promise<boolean> {
   prioritize(constants.priority.PRIORITY_HIGHEST);
   const { clientPort, pid } = await ensemble.leader();
   const measured = await measureFairness(clientPort, pid, sends);
+  const control = await measureFairness(clientPort, pid, sends, (await separate.leader()).clientPort);
   prioritize(constants.priority.PRIORITY_NORMAL);
   const fair = measured.every(({ aloneMs, besideMs }) => besideMs <= MOST_RATIO * aloneMs);
-  const shown = measured.map(({ kind, aloneMs, besideMs, workMs }) => {
+  const shown = measured.map(({ kind, aloneMs, besideMs, workMs }, at) => {
     const ratio = (besideMs / aloneMs).toFixed(1);
     const waits = `${besideMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
-    return `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ${ratio} ×`;
+    return `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ${ratio} × (${control[at]?.besideMs.toFixed(1)} ms if another server has the load)`;
   });
   process.stdout.write(`${fair ? "ok  " : "FAIL"} ${name.padEnd(20)} p99: ${shown.join("; ")}\n`);
   return fair;

@@ -35,7 +35,8 @@ const MIB = 2 ** 20;
 export const EPHEMERAL = 1;
 /** The largest data that fits into a request. */
 export const ALMOST_MIB = MIB - 1024;
-const CREATES_OF_MULTI = 10_000;
+/** Few enough that the preparation does not hide what a kind is about. The kind `multis` has larger ones. */
+const CREATES_OF_MULTI = 1000;
 
 export const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 

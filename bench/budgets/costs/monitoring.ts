@@ -88,6 +88,7 @@ export const MONITORING: readonly Cost[] = [
   {
     name: "list-long-ephemerals",
     what: "asks for dump with 600 ephemeral nodes below a name of 1 MB",
+    settings: ["zoetrope.maxEphemeralBytes=1000000000"],
     http: true,
     async ask(place, open) {
       const client = await open();

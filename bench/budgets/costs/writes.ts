@@ -1,10 +1,9 @@
 /** Writes that change or search very much. */
 
 import { collidingNames } from "../../../model-tests/support/colliding-names.ts";
-import { addWatch, check, create, exists, multi, remove, setData } from "../../../model-tests/support/raw-requests.ts";
+import { addWatch, check, create, multi, remove, setData } from "../../../model-tests/support/raw-requests.ts";
 import { sleep } from "../../../model-tests/support/until.ts";
 import { AddWatchMode, OpCode } from "../../../src/protocol/opcodes.ts";
-import type { CostlyClient } from "../costly-client.ts";
 import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const WRITES: readonly Cost[] = [
@@ -61,17 +60,15 @@ export const WRITES: readonly Cost[] = [
   },
   {
     name: "many-sessions",
-    what: "abandons 10,000 sessions with a node each, which expire together",
+    what: "abandons 10,000 sessions with a node each, thousands of which expire together",
+    settings: ["tickTime=2000"],
     async ask(_, open) {
-      const clients: CostlyClient[] = [];
       for (const group of range(100)) {
         const opened = await Promise.all(range(100).map(open));
         const own = (path: string) => [create(path), create(`${path}/e`, { flags: EPHEMERAL })];
         await Promise.all(opened.map((client, i) => client.ask(own(`/${group}-${i}`))));
-        clients.push(...opened);
+        for (const client of opened) client.leave();
       }
-      await Promise.all(clients.map((client) => client.ask([exists("/")])));
-      for (const client of clients) client.leave();
       await sleep(11_000);
     },
   },
