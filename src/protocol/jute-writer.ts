@@ -120,13 +120,17 @@ export class JuteWriter {
 
   /** Writes `buffer[from, to)` without a length and without creating a view. */
   rawRange(bytes: Buffer, from: number, to: number): void {
+    this.#reserve(to - from);
+    this.#copy(bytes, from, to - from);
+  }
+
+  /** Writes `buffer[from, to)` with its length. */
+  bufferRange(bytes: Buffer, from: number, to: number): void {
     const length = to - from;
-    this.#reserve(length);
-    const slab = this.#slab;
-    const at = this.#at;
-    if (length > SHORT_RANGE) bytes.copy(slab, at, from, to);
-    else for (let i = 0; i < length; i++) slab[at + i] = bytes[from + i] as number;
-    this.#at = at + length;
+    this.#reserve(4 + length);
+    this.#view.setInt32(this.#at, length);
+    this.#at += 4;
+    this.#copy(bytes, from, length);
   }
 
   /** Overwrites four bytes written earlier, for lengths that are known only afterwards. */
@@ -169,6 +173,22 @@ export class JuteWriter {
   /** Reserves room for this many bytes at once, so that the buffer need not grow repeatedly. */
   expect(size: number): void {
     this.#reserve(size);
+  }
+
+  #copy(bytes: Buffer, from: number, length: number): void {
+    const slab = this.#slab;
+    const at = this.#at;
+    this.#at = at + length;
+    if (length > SHORT_RANGE) return void bytes.copy(slab, at, from, from + length);
+    let i = 0;
+    // V8 checks both buffers again in each round, so a round copies four bytes.
+    for (; i + 4 <= length; i += 4) {
+      slab[at + i] = bytes[from + i]!;
+      slab[at + i + 1] = bytes[from + i + 1]!;
+      slab[at + i + 2] = bytes[from + i + 2]!;
+      slab[at + i + 3] = bytes[from + i + 3]!;
+    }
+    for (; i < length; i++) slab[at + i] = bytes[from + i]!;
   }
 
   #reserve(size: number): void {

@@ -31,7 +31,13 @@ export function parentOf(path: string): string {
   return slash === 0 && path.length > 1 ? "/" : "";
 }
 
+/** Whether the path is below /zookeeper. Every write asks this, and comparing one character is much faster. */
+export function isSystemPath(path: string): boolean {
+  return path.charCodeAt(1) === LETTER_Z && path.startsWith("/zookeeper/");
+}
+
 const SLASH = 0x2f;
+const LETTER_Z = 0x7a;
 const DOT = 0x2e;
 
 /** Control characters, surrogates, private use and specials. */

@@ -180,15 +180,27 @@ export function workOfIdentities({ identityBytes }: { readonly identityBytes: nu
 }
 
 const STATS = Buffer.from(STATS_NAME);
+const LAST = STATS.length - 1;
+/** How far a search for STATS may advance, by the byte at the position of its end (Horspool 1980). */
+const ADVANCE = new Uint8Array(256).fill(STATS.length);
+for (let at = 0; at < LAST; at++) ADVANCE[STATS[at]!] = LAST - at;
 
 /** Whether the write may create the node that makes every server count a quota's subtree. */
 function maySetQuota(op: number, bytes: Buffer, start: number, end: number): boolean {
-  if (op === OpCode.multi) return bytes.subarray(start, end).includes(STATS);
-  if (end - start < 4 + STATS.length) return false;
-  const name = start + 4 + bytes.readInt32BE(start) - STATS.length;
-  if (name < start || name + STATS.length > end) return false;
-  for (let at = 0; at < STATS.length; at++) if (bytes[name + at] !== STATS[at]) return false;
-  return true;
+  if (op === OpCode.multi) return containsStats(bytes, start, end);
+  if (end - start < 4) return false;
+  const pathEnd = Math.min(end, start + 4 + bytes.readInt32BE(start));
+  return containsStats(bytes, Math.max(start, pathEnd - STATS.length), pathEnd);
+}
+
+/** With Buffer.includes, small multis would be some percent slower. */
+function containsStats(bytes: Buffer, start: number, end: number): boolean {
+  for (let at = start; at + LAST < end; at += ADVANCE[bytes[at + LAST]!]!) {
+    let equal = 0;
+    while (equal <= LAST && bytes[at + equal] === STATS[equal]) equal++;
+    if (equal > LAST) return true;
+  }
+  return false;
 }
 
 const reader = new JuteReader(Buffer.alloc(0));

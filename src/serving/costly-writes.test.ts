@@ -36,7 +36,7 @@ test("the end of a session considers pending changes of its nodes, but not those
 
 test("new quotas are counted one at a time, and one multi cannot have a tree counted a thousand times", () => {
   const server = new StandaloneServer();
-  const client = server.connect();
+  const [client, other] = [server.connect(), server.connect()];
   client.one(...op.create("/zookeeper/quota/a"));
   server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
   const changes = (count: number) => Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();
@@ -46,6 +46,7 @@ test("new quotas are counted one at a time, and one multi cannot have a tree cou
   server.immediate = false;
   const before = server.entries.length;
   client.send(Buffer.concat(changes(20).map((change, at) => request(at + 1, ...change))));
+  other.ask(...op.multi([op.check("/"), op.create(STATS), op.check("/")]));
   expect(server.entries.length).toBe(before + 1);
 });
 

@@ -1,7 +1,7 @@
 import type { Acl, Id, SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { CreateFlags, OpCode, Perms } from "../protocol/opcodes.ts";
-import { validatePath } from "../protocol/path.ts";
+import { isSystemPath, validatePath } from "../protocol/path.ts";
 import type { SubTxn, TxnBody } from "../protocol/txn.ts";
 import { NO_NODE } from "../store/znode-records.ts";
 import { type AclGrowth, checkAcl, fixupAcl } from "../tree/acl.ts";
@@ -235,7 +235,7 @@ export class PrepareChange {
     const { owned } = this.#database;
     if (owner !== null && owned.ephemeralPathBytes >= most && owned.pathBytesOf(owner) >= most)
       return `the paths of its session's ephemeral nodes have reached ${most} bytes (zoetrope.maxEphemeralBytes)`;
-    if (!path.endsWith(STATS_NAME) || !path.startsWith("/zookeeper/quota/")) return null;
+    if (!isOfQuota(path, STATS_NAME)) return null;
     const counted = this.#newQuotas++ * this.#database.nodeCount;
     return counted > MOST_COUNTED_NODES ? "its multi sets too many quotas for a tree of this size" : null;
   }
@@ -296,7 +296,11 @@ export class PrepareChange {
 
 /** Unreadable limits would prevent all later creates below their path, as they do in Apache. */
 function isBadLimit(path: string, data: Buffer | null): boolean {
-  return path.endsWith("/zookeeper_limits") && path.startsWith("/zookeeper/quota/") && !areLimits(data);
+  return isOfQuota(path, "/zookeeper_limits") && !areLimits(data);
+}
+
+function isOfQuota(path: string, name: string): boolean {
+  return isSystemPath(path) && path.startsWith("/zookeeper/quota/") && path.endsWith(name);
 }
 
 function isSequential(flags: number): boolean {

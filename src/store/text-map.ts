@@ -16,7 +16,7 @@ export class TextMap<V> {
   }
 
   get(key: string): V | undefined {
-    return key.length > LONGEST_HASHED ? this.#long.get(key) : this.#short.get(key);
+    return this.#long.size > 0 && key.length > LONGEST_HASHED ? this.#long.get(key) : this.#short.get(key);
   }
 
   set(key: string, value: V): void {
@@ -26,7 +26,7 @@ export class TextMap<V> {
 
   /** Returns false if there was no such key. */
   delete(key: string): boolean {
-    return key.length > LONGEST_HASHED ? this.#long.delete(key) : this.#short.delete(key);
+    return this.#long.size > 0 && key.length > LONGEST_HASHED ? this.#long.delete(key) : this.#short.delete(key);
   }
 
   clear(): void {

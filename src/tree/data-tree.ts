@@ -6,6 +6,7 @@ import { PathBytes } from "../store/path-bytes.ts";
 import {
   ACL,
   AVERSION,
+  CELL,
   CHILD_COUNT,
   CONTENT_CRC,
   CTIME,
@@ -15,6 +16,8 @@ import {
   DIGEST,
   MTIME,
   MZXID,
+  NAME_LENGTH,
+  NEXT_SIBLING,
   NO_NODE,
   OWNER,
   PATH_CRC,
@@ -107,8 +110,7 @@ export class DataTree {
     const length = this.#store.pathBytes(node);
     const bytes = this.#path.room(length);
     this.#store.writePathBefore(node, bytes, length);
-    writer.int(length);
-    writer.rawRange(bytes, 0, length);
+    writer.bufferRange(bytes, 0, length);
   }
 
   /** Length of the path in bytes; 0 for the root. */
@@ -343,11 +345,15 @@ export class DataTree {
     const store = this.#store;
     const count = store.word(node, CHILD_COUNT);
     writer.vectorCount(count);
-    for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
-      const length = store.nameLength(child);
-      const from = store.cellOffset(child);
-      writer.int(length);
-      writer.rawRange(store.cellBytes(child), from, from + length);
+    const { arena } = store;
+    for (let child = store.firstChild(node); child !== NO_NODE; ) {
+      const page = store.page(child);
+      const at = store.at(child);
+      const length = page[at + NAME_LENGTH]!;
+      const cell = page[at + CELL]!;
+      const from = arena.offset(cell);
+      writer.bufferRange(arena.slab(cell), from, from + length);
+      child = page[at + NEXT_SIBLING] as Znode;
     }
   }
 }

@@ -2,6 +2,7 @@
  * Digest of the tree, version 2 (DigestCalculator, AdHash): the sum modulo 2^64 of one CRC-32 per node over path, data
  * and stored stat. Servers that applied the same txns have the same sum, so a divergence is noticed at the next txn.
  */
+import { isSystemPath } from "../protocol/path.ts";
 import { crc32, crc32Words } from "../store/crc32.ts";
 import { PathBytes } from "../store/path-bytes.ts";
 import {
@@ -48,7 +49,7 @@ export function nodeDigest(content: number, stat: StoredStat): number {
 
 /** Nodes below /zookeeper are excluded; /zookeeper itself is included. */
 export function countsInDigest(path: string): boolean {
-  return !path.startsWith("/zookeeper/");
+  return !isSystemPath(path);
 }
 
 /** A sum of node digests modulo 2^64, as two unsigned halves. */
