@@ -37,7 +37,7 @@ test("answers take turns, and a long one continues only when its last slice was 
   const { ask, turn } = answering();
   const long = ask(1, [SLICE, "end"]);
   ask(3, ["imok"]);
-  expect(turn()).toEqual(["pause 3", "pause 1", "write 1", "drain 1", "again"]);
+  expect(turn()).toEqual(["pause 1", "pause 3", "write 1", "drain 1", "again"]);
   expect(turn()).toEqual(["write 3", "close 3", "again"]);
   expect(turn()).toEqual([]);
   long.drained([]);

@@ -18,13 +18,18 @@ export class WordAnswers {
   readonly #connections: Connections;
   /** The one that has waited longest is first. */
   readonly #answers = new Map<ClientConnection, Answer>();
+  /** Whether the slice of this turn has been created. */
+  #written = false;
 
   constructor(connections: Connections) {
     this.#connections = connections;
   }
 
   add(connection: ClientConnection, text: Iterable<string>): void {
-    this.#answers.set(connection, { pieces: text[Symbol.iterator](), paused: false });
+    const answer = { pieces: text[Symbol.iterator](), paused: false };
+    if (this.#written || this.#answers.size > 0) return void this.#answers.set(connection, answer);
+    this.#written = true;
+    this.#writeSlice(connection, answer);
   }
 
   has(connection: ClientConnection): boolean {
@@ -33,8 +38,9 @@ export class WordAnswers {
 
   /** Called before the turn's output is sent. Returns whether another turn is needed. */
   endTurn(nowMs: number, effects: Effects): boolean {
+    let written = this.#written;
+    this.#written = false;
     if (this.#answers.size === 0) return false;
-    let written = false;
     for (const [connection, answer] of this.#answers) {
       if (!awaitsFirstFrame[connection.state]) {
         answer.pieces.return?.();
