@@ -290,6 +290,7 @@ export class ClientService {
 
   /** The role ends: every client connection is dropped, pending requests are forgotten. */
   close(effects: Effects): void {
+    this.#notifications.endTurn(this.#overflowed);
     this.#connections.flush(effects, this.#holdsOutput);
     this.#upstream = null;
     this.#dropAll();

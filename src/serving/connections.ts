@@ -121,8 +121,9 @@ export class Connections {
     const { socket, state } = connection;
     if (isClosed[state]) return;
     this.warn(connection, `A client is disconnected: ${reason}`, bytes);
-    if (isServed[state]) this.step(connection, "OVERFLOWED");
-    else this.#effects.push({ type: "socket.destroy", socket });
+    if (isServed[state]) return this.step(connection, "OVERFLOWED");
+    connection.discard();
+    this.#effects.push({ type: "socket.destroy", socket });
   }
 
   /**

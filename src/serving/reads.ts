@@ -77,9 +77,9 @@ export class Reads {
   answer(connection: ClientConnection, xid: number, op: number, bytes: Buffer, at: number, end: number): number {
     const reader = this.#reader;
     reader.reset(bytes, at, end);
-    const writer = connection.output();
     // Events for changes that the client missed must precede the reply to setWatches.
     const events = isSetWatches(op) ? this.#setWatches(connection, op) : ErrorCode.OK;
+    const writer = connection.output();
     const start = beginReply(writer, xid, this.#database.lastProcessedZxid);
     let err: number = events;
     try {
