@@ -66,3 +66,9 @@ test("identities count as the client's memory, and their total size is limited",
   expect(login(2)).toBe(ErrorCode.AUTHFAILED);
   expect(server.reports.at(-1)?.message).toContain("more than 65536 bytes (zoetrope.maxIdentities)");
 });
+
+test("a client at the limit of identities may repeat a login", () => {
+  const client = new StandaloneServer({ maxIdentities: 1 }).connect();
+  const errors = ["a:x", "a:x", "b:x"].map((login) => client.one(...op.auth("digest", login)).err);
+  expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
+});

@@ -116,7 +116,7 @@ export class Logins {
   #add(connection: ClientConnection, ids: readonly Id[]): void {
     const known = connection.authInfo;
     connection.work += WORK_OF_LOGIN + (known.length >>> 5);
-    const added = ids.filter(({ scheme, id }) => !known.some((old) => old.scheme === scheme && old.id === id));
+    const added = without(known, ids);
     if (added.length > 0) connection.authInfo = [...known, ...added];
     connection.identityBytes += bytesOf(added);
     if (awaitsIdentity[connection.state] && this.#options.authentication.admits(connection.authInfo))
@@ -150,9 +150,15 @@ export class Logins {
 
 /** Why the connection may not add these identities; null if it may. */
 function excessOf({ authInfo, identityBytes }: ClientConnection, ids: readonly Id[], most: number): string | null {
+  const added = without(authInfo, ids);
+  if (added.length === 0) return null;
   if (authInfo.length > most) return `it has ${most} identities already`;
   const mostBytes = most * BYTES_PER_IDENTITY;
-  return identityBytes + bytesOf(ids) > mostBytes ? `its identities would have more than ${mostBytes} bytes` : null;
+  return identityBytes + bytesOf(added) > mostBytes ? `its identities would have more than ${mostBytes} bytes` : null;
+}
+
+function without(known: readonly Id[], ids: readonly Id[]): Id[] {
+  return ids.filter(({ scheme, id }) => !known.some((old) => old.scheme === scheme && old.id === id));
 }
 
 /** Encoded size: two texts with their lengths. */
