@@ -78,10 +78,15 @@ export function digestResponse(
   return hex(`${hex(a1)}:${nonce}:${nc}:${cnonce}:${qop}:${hex(`${method}:${uri}`)}`);
 }
 
+/** RFC 2831, 2.1.2. */
+const MOST_TOKEN_BYTES = 4096;
+
 /** Parses `name=value,name="value"` into a map with lower-case names; null if it is malformed. */
 export function parseDirectives(token: Buffer): ReadonlyMap<string, string> | null {
+  if (token.length > MOST_TOKEN_BYTES) return null;
   const text = token.toString("utf8");
-  const directive = /\s*([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*))\s*(?:,|$)/gy;
+  // The lookahead keeps two parts of the pattern from matching the same blanks, which would take quadratic time.
+  const directive = /\s*([\w-]+)\s*=\s*(?!\s)(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*))\s*(?:,|$)/gy;
   const directives = new Map<string, string>();
   while (directive.lastIndex < text.length) {
     const match = directive.exec(text);
