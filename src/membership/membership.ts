@@ -28,6 +28,9 @@ export function membershipText({ servers, groups, weights, version }: Membership
   return ensembleConfigText(servers, groups, weights, version);
 }
 
+/** Enough for 255 servers. Parsing the 512 KB that fit into a message would delay clients. */
+export const MAX_LIST_CHARACTERS = 65_536;
+
 /** The inverse of `membershipText`, for text from other servers; null if a line is invalid or there is no voter. */
 export function parseMembership(text: string): Membership | null {
   const servers = new Map<ServerId, ServerSpec>();

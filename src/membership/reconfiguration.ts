@@ -4,7 +4,7 @@
  */
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { type Membership, parseMembership } from "./membership.ts";
+import { MAX_LIST_CHARACTERS, type Membership, parseMembership } from "./membership.ts";
 import { endpointsOf, parseServerSpec, type ServerSpec, wildcardAsNull } from "./server-address.ts";
 
 /** The request's record. A null text was not given, which differs from an empty one. */
@@ -32,6 +32,8 @@ export function reconfigured(
 ): Membership | Refusal {
   if (ask.curConfigId !== -1 && ask.curConfigId !== current.version)
     return { err: ErrorCode.BADVERSION, reason: `the present version is ${current.version.toString(16)}` };
+  if ([ask.newMembers, ask.joiningServers, ask.leavingServers].join("").length > MAX_LIST_CHARACTERS)
+    return badArguments(`it has more than ${MAX_LIST_CHARACTERS} characters`);
   const next = ask.newMembers === null ? incremental(current, ask) : wholeList(ask.newMembers);
   if ("err" in next) return next;
   if (hasSharedPort(next.servers)) return badArguments("a server has the same port for the quorum and for elections");
@@ -57,6 +59,8 @@ function incremental(current: Membership, { joiningServers, leavingServers }: Re
     if (!/^\d+$/.test(id)) return { err: ErrorCode.MARSHALLINGERROR, reason: `${id} is not the number of a server` };
     servers.delete(Number(id) as ServerId);
   }
+  const lastUsers = new Map<string, ServerSpec>();
+  for (const server of servers.values()) for (const address of addressesOf(server)) lastUsers.set(address, server);
   for (const entry of partsOf(joiningServers)) {
     const [key, value, ...more] = entry.split("=");
     if (key === undefined || value === undefined || more.length > 0)
@@ -67,9 +71,12 @@ function incremental(current: Membership, { joiningServers, leavingServers }: Re
     const server = parseServerSpec(Number(number) as ServerId, value);
     if (server === null) return badArguments(`the address in ${entry} is invalid`);
     if (server.client === null) return badArguments(`${entry} has no client port: it must end with ;PORT`);
-    for (const other of servers.values())
-      if (other.id !== server.id && shareAddress(other, server))
+    for (const address of addressesOf(server)) {
+      const other = lastUsers.get(address);
+      if (other !== undefined && other.id !== server.id && servers.get(other.id) === other)
         return badArguments(`server ${other.id} already has an address of server ${server.id}`);
+      lastUsers.set(address, server);
+    }
     servers.set(server.id, server);
   }
   return { servers: [...servers.values()].sort((a, b) => a.id - b.id), groups: new Map(), weights: new Map() };
@@ -86,11 +93,6 @@ const hasSharedPort = (servers: readonly ServerSpec[]): boolean =>
   servers.flatMap(endpointsOf).some(({ quorumPort, electionPort }) => quorumPort === electionPort);
 
 /** Loopback and "all addresses" can refer to different machines, so they are not compared. */
-function shareAddress(a: ServerSpec, b: ServerSpec): boolean {
-  const theirs = addressesOf(b);
-  return addressesOf(a).some((address) => theirs.includes(address));
-}
-
 function addressesOf(server: ServerSpec): string[] {
   const all: [string | null, number][] = [];
   for (const { host, quorumPort, electionPort } of endpointsOf(server))

@@ -6,10 +6,7 @@ import type { QuorumConfig } from "../../spec/quorum.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { Reporter } from "../boundary/environment.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
-import { differences, parseMembership, quorumOf } from "../membership/membership.ts";
-
-/** Enough for 255 servers. Parsing the 512 KB that fit into a message would delay clients. */
-const MAX_LIST_CHARACTERS = 65_536;
+import { differences, MAX_LIST_CHARACTERS, parseMembership, quorumOf } from "../membership/membership.ts";
 
 interface PeerList {
   readonly text: string;

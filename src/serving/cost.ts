@@ -165,6 +165,7 @@ export function workOfWrite(op: number, bytes: Buffer, start: number, end: numbe
   if (length < LONG_RECORD_BYTES) return 0;
   if (op === OpCode.multi) return (length >>> 12) + (bytesWithoutData(bytes, start, end) >>> 4);
   if (op === OpCode.setACL) return length >>> 5;
+  if (op === OpCode.reconfig) return length >>> 2;
   // Path and data come first. The data is only copied.
   const path = Math.min(length, Math.max(0, bytes.readInt32BE(start)));
   const work = (length >>> 12) + ((path >>> 9) << 4);
