@@ -55,7 +55,7 @@ export class ZnodeStore extends ZnodeRecords {
   readonly #digest: boolean;
   readonly #index: PathIndex = new PathIndex(this);
   /**
-   * Nodes whose chain in the index was full, by path with one character per byte. An attacker can easily create
+   * Nodes whose chain in the index was full, by parent and name. An attacker can easily create
    * thousands of paths with the same CRC-32, and searching them in a chain would block the server.
    */
   readonly #crowded = new TextMap<Znode>();
@@ -227,17 +227,20 @@ export class ZnodeStore extends ZnodeRecords {
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
     }
-    return this.#crowded.size === 0 ? NO_NODE : this.#findCrowded("", bytes, start, end);
+    return this.#crowded.size === 0 ? NO_NODE : this.#findByLevels(bytes, start, end);
   }
 
-  #findCrowded(above: string, bytes: Uint8Array, start: number, end: number): Znode {
-    return this.#crowded.get(above + latin1(bytes, start, end)) ?? NO_NODE;
+  #findByLevels(bytes: Uint8Array, start: number, end: number): Znode {
+    let node = bytes[start] === SLASH ? ROOT : NO_NODE;
+    for (let slash = start, to = start + 1; slash < end && node !== NO_NODE; slash = to++) {
+      while (to < end && bytes[to] !== SLASH) to++;
+      node = this.findChild(node, bytes, slash, to);
+    }
+    return node;
   }
 
-  #latin1Path(node: Znode): string {
-    const path = Buffer.allocUnsafe(this.pathBytes(node));
-    this.writePathBefore(node, path, path.length);
-    return latin1(path, 0, path.length);
+  #crowdedKey(node: Znode): string {
+    return childKey(this.parent(node), this.cellBytes(node), this.cellOffset(node), this.dataOffset(node));
   }
 
   /** The child whose name is `bytes[slash + 1, end)`. */
@@ -261,7 +264,7 @@ export class ZnodeStore extends ZnodeRecords {
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
     }
-    return this.#crowded.size === 0 ? NO_NODE : this.#findCrowded(this.#latin1Path(parent), bytes, slash, end);
+    return this.#crowded.size === 0 ? NO_NODE : (this.#crowded.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE);
   }
 
   /** Reserves room in the index for this many nodes, so that it need not grow while they are added. */
@@ -328,7 +331,7 @@ export class ZnodeStore extends ZnodeRecords {
     const system = this.isSystem(parent) || this.#isSystemRoot(parent);
     page[at + MARKS] = (this.snapshotsStarted << 1) | (system ? 1 : 0);
     this.#link(parent, node);
-    if (!this.#index.add(node)) this.#crowded.set(this.#latin1Path(node), node);
+    if (!this.#index.add(node)) this.#crowded.set(this.#crowdedKey(node), node);
     this.#count++;
     this.#bytes += page[at + PATH_BYTES]! + dataBytes;
     return node;
@@ -338,7 +341,7 @@ export class ZnodeStore extends ZnodeRecords {
   remove(node: Znode): void {
     assert(node !== ROOT && this.firstChild(node) === NO_NODE, "Only leaves are removed.");
     for (const cursor of this.cursors) cursor.removing(node);
-    if (this.#crowded.size === 0 || !this.#crowded.delete(this.#latin1Path(node))) this.#index.remove(node);
+    if (this.#crowded.size === 0 || !this.#crowded.delete(this.#crowdedKey(node))) this.#index.remove(node);
     this.#recent.removed(node);
     this.#unlink(node);
     this.arena.free(this.word(node, CELL));
@@ -437,6 +440,6 @@ export class ZnodeStore extends ZnodeRecords {
   }
 }
 
-function latin1(bytes: Uint8Array, start: number, end: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString("latin1");
+function childKey(parent: Znode, bytes: Uint8Array, start: number, end: number): string {
+  return `${parent}/${Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString("latin1")}`;
 }
