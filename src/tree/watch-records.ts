@@ -48,6 +48,7 @@ export class WatchRecords<W extends object> {
   readonly #pathNumbers = new Numbers();
   readonly #numberOfPath = new TextMap<number>();
   readonly #paths: (string | null)[] = [];
+  #pathCharacters = 0;
   readonly #firstOfPath: number[] = [];
   readonly #watcherNumbers = new Numbers();
   readonly #numberOfWatcher = new Map<W, number>();
@@ -165,7 +166,7 @@ export class WatchRecords<W extends object> {
 
   /** Whether megabytes are unused, and the rest can be copied in a few milliseconds. */
   get isMostlyUnused(): boolean {
-    return this.#records > 65_536 && this.count < 8192;
+    return this.#records > 65_536 && this.count < 8192 && this.#pathCharacters < 2 ** 21;
   }
 
   /** A copy without unused memory. The records of each watcher keep their order. */
@@ -197,12 +198,14 @@ export class WatchRecords<W extends object> {
     const number = this.#pathNumbers.take();
     this.#numberOfPath.set(path, number);
     this.#paths[number] = path;
+    this.#pathCharacters += path.length;
     this.#firstOfPath[number] = 0;
     return number;
   }
 
   #forgetPath(number: number): void {
     this.#numberOfPath.delete(this.#paths[number]!);
+    this.#pathCharacters -= this.#paths[number]!.length;
     this.#paths[number] = null;
     this.#pathNumbers.release(number);
   }
