@@ -7,6 +7,7 @@ import type { Acl } from "../../spec/vocabulary.ts";
 import { Perms } from "../protocol/opcodes.ts";
 import { assert } from "../runtime/assert.ts";
 import { TextMap } from "../store/text-map.ts";
+import { indexIfCostly } from "./acl-index.ts";
 
 /** Key of world:anyone ALL, which is never in a snapshot's map. */
 export const OPEN_ACL_KEY = -1;
@@ -51,6 +52,7 @@ export class AclCache {
     if (cached === undefined) {
       assert(this.#lastKey < MAX_KEY, "A tree never sees 2^31 different ACLs.");
       const copy = acl.map(({ perms, scheme, id }) => ({ perms, scheme, id }));
+      indexIfCostly(copy);
       cached = { key: ++this.#lastKey, acl: copy, text, uses: 0 };
       this.#byText.set(text, cached);
       this.#byKey.set(cached.key, cached);

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Acl, Id } from "../../spec/vocabulary.ts";
 import { Perms } from "../protocol/opcodes.ts";
 import { checkAcl, fixupAcl, OPEN_ACL, redactAcl } from "./acl.ts";
+import { AclCache } from "./acl-cache.ts";
 
 const address: Id = { scheme: "ip", id: "10.1.2.3" };
 const ann: Id = { scheme: "digest", id: "ann:hash of ann's password=" };
@@ -99,4 +100,33 @@ describe("what a node stores", () => {
 
 test("getACL without ADMIN permission shows users but no hashes", () => {
   expect(redactAcl([allFor(ann, 5), ...OPEN_ACL])).toEqual([{ perms: 5, scheme: "digest", id: "ann:x" }, ...OPEN_ACL]);
+});
+
+test.each([2, 100])(
+  "clients with many identities take turns at %i entries without going through them again",
+  (count) => {
+    let looks = 0;
+    const identity = (id: string): Id => ({
+      scheme: "digest",
+      get id() {
+        looks++;
+        return id;
+      },
+    });
+    const many = Array.from({ length: 100 }, (_, i) => identity(`${i}:x`));
+    const clients = [ann, bob, address, { scheme: "super", id: "" }].map((id) => [...many, id]);
+    const acl = [allFor(address), ...Array(count - 1).fill(allFor(ann))];
+    for (const _ of [1, 2]) {
+      looks = 0;
+      expect(clients.map((ids) => checkAcl(acl, Perms.READ, ids))).toEqual([true, false, true, true]);
+    }
+    expect(looks).toBe(0);
+  },
+);
+
+test("the addresses of a long list are parsed when it is stored, not when it is checked", () => {
+  const cache = new AclCache();
+  const acl = cache.list(cache.use(Array.from({ length: 100 }, (_, i) => allFor({ scheme: "ip", id: `10.1.2.${i}` }))));
+  for (const entry of acl) Object.assign(entry, { id: "unreadable" });
+  expect(checkAcl(acl, Perms.READ, [address])).toBe(true);
 });

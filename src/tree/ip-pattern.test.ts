@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { isIpPattern, matchesIp } from "./ip-pattern.ts";
+import { grantedToIp, isIpPattern, parseIpPatterns } from "./ip-pattern.ts";
+
+const matchesIp = (id: string, address: string) => grantedToIp(parseIpPatterns([{ perms: 1, id }]), address) === 1;
 
 test.each([
   ["10.1.2.3", "10.1.2.3", true],

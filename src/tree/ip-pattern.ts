@@ -10,20 +10,34 @@ export function isIpPattern(pattern: string): boolean {
   return parsePattern(pattern) !== null;
 }
 
-/**
- * `address`: the client's address. IPv4 addresses that a dual-stack socket shows as IPv6 (`::ffff:1.2.3.4`) are treated
- * as IPv4.
- */
-export function matchesIp(pattern: string, address: string): boolean {
-  const wanted = parsePattern(pattern);
-  const actual = parseAddress(address.startsWith(MAPPED_PREFIX) ? address.slice(MAPPED_PREFIX.length) : address);
-  if (wanted === null || actual === null || actual.length !== wanted.address.length) return false;
-  let bits = wanted.bits;
-  for (let word = 0; bits > 0; word++, bits -= 32) {
-    const differing = ((wanted.address[word] as number) ^ (actual[word] as number)) >>> 0;
-    if (differing >>> Math.max(0, 32 - bits) !== 0) return false;
+/** For each pattern: its permissions, its number of bits, the number of words of its address, and these words. */
+export type IpPatterns = readonly number[];
+
+/** Invalid patterns are left out, since they match no address. */
+export function parseIpPatterns(entries: readonly { readonly perms: number; readonly id: string }[]): IpPatterns {
+  const numbers: number[] = [];
+  for (const { perms, id } of entries) {
+    const pattern = parsePattern(id);
+    if (pattern !== null) numbers.push(perms, pattern.bits, pattern.address.length, ...pattern.address);
   }
-  return true;
+  return numbers;
+}
+
+/**
+ * The permissions of all patterns that match a client's address. IPv4 addresses that a dual-stack socket shows as IPv6
+ * (`::ffff:1.2.3.4`) are treated as IPv4.
+ */
+export function grantedToIp(patterns: IpPatterns, address: string): number {
+  const actual = parseAddress(address.startsWith(MAPPED_PREFIX) ? address.slice(MAPPED_PREFIX.length) : address);
+  if (actual === null) return 0;
+  let perms = 0;
+  for (let at = 0; at < patterns.length; at += 3 + patterns[at + 2]!) {
+    let matches = patterns[at + 2] === actual.length;
+    for (let word = 0, bits = patterns[at + 1]!; matches && bits > 0; word++, bits -= 32)
+      matches = (patterns[at + 3 + word]! ^ actual[word]!) >>> Math.max(0, 32 - bits) === 0;
+    if (matches) perms |= patterns[at]!;
+  }
+  return perms;
 }
 
 const MAPPED_PREFIX = "::ffff:";
