@@ -111,3 +111,9 @@ describe.each([
     fc.assert(fc.property(fc.integer({ min: 1, max: 40 }), steps, play), { seed: 20, numRuns: 40 });
   });
 });
+
+test("the list stays well below what may wait for a learner", () => {
+  const log = new CommittedLog(500, 8000);
+  for (let zxid = 1; zxid <= 10; zxid++) log.add(zxid as Zxid, Buffer.alloc(1000));
+  expect(log.zxids()).toEqual([9, 10]);
+});

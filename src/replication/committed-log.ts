@@ -23,6 +23,7 @@ export class CommittedLog {
   /** Memory for entries until they are removed from this list. */
   readonly memory = new EntryMemory();
   readonly #limit: number;
+  readonly #mostBytes: number;
   /** Two arrays, so that adding a txn creates no object. */
   #zxids: Zxid[] = [];
   #entries: Buffer[] = [];
@@ -32,8 +33,10 @@ export class CommittedLog {
   /** Txns before this index have been removed; the arrays are compacted now and then instead of shifted each time. */
   #start = 0;
 
-  constructor(limit = COMMIT_LOG_COUNT) {
+  constructor(limit = COMMIT_LOG_COUNT, learnerMemoryBytes = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
+    // A learner may get the whole list at once. If that exceeded its limit, it would be disconnected at each attempt.
+    this.#mostBytes = Math.min(MOST_BYTES, learnerMemoryBytes / 4);
   }
 
   add(zxid: Zxid, entry: Buffer): void {
@@ -42,7 +45,10 @@ export class CommittedLog {
     zxids.push(zxid);
     this.#entries.push(entry);
     this.#bytes += entry.length;
-    while (zxids.length - this.#start > this.#limit || (this.#bytes > MOST_BYTES && zxids.length - this.#start > 1)) {
+    while (
+      zxids.length - this.#start > this.#limit ||
+      (this.#bytes > this.#mostBytes && zxids.length - this.#start > 1)
+    ) {
       const { length } = this.#entries[this.#start] as Buffer;
       this.#bytes -= length;
       this.#forgottenBytes += length;

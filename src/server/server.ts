@@ -120,7 +120,7 @@ export class Server implements OperatedServer {
         return words.pieces(word, rest);
       },
     });
-    const committedLog = new CommittedLog(config.commitLogCount);
+    const committedLog = new CommittedLog(config.commitLogCount, config.learnerMemoryBytes);
     this.storage = new Storage({
       database: this.database,
       effects: () => this.#effects,
