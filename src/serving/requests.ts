@@ -238,6 +238,7 @@ export class Requests {
     const xid = bytes.readInt32BE(start);
     const op = bytes.readInt32BE(start + 4);
     const kind = kindOf(op);
+    if (kind === RequestKind.write) return this.#write(connection, xid, op, bytes, start + 8, end);
     if (mayBeCostly(op) && this.#mustWait(connection, xid, op, bytes, start + 8, end)) return;
     // Without a leader, pings are answered before waiting writes, so that the client knows that this server runs.
     const ahead = connection.queue.head === null || (op === OpCode.ping && this.#upstream === null);
@@ -252,8 +253,6 @@ export class Requests {
         return this.#enqueue(connection, xid, op, bytes, start + 8, end);
       case RequestKind.sync:
         return this.#sync(connection, xid, bytes, start + 8, end);
-      case RequestKind.write:
-        return this.#write(connection, xid, op, bytes, start + 8, end);
       default:
         // Answered in order; then the connection is closed, because the request type is unknown.
         this.#connections.step(connection, "LAST_REQUEST");
@@ -278,17 +277,16 @@ export class Requests {
   }
 
   /**
-   * Whether a costly request must wait for a later turn, because enough costly requests were executed in this one. So
+   * Whether a costly read must wait for a later turn, because enough costly requests were executed in this one. So
    * if fifty clients each list half a million children, other clients are served in between.
    */
   #mustWait(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): boolean {
-    const writes = kindOf(op) === RequestKind.write;
     // Requests after a write wait until it is applied; the connection is not read until then.
-    if (!writes && connection.queue.head !== null) return false;
-    const work = writes ? workOfWrite(op, bytes, start, end) : this.#reads.workOf(op, bytes, start, end);
+    if (connection.queue.head !== null) return false;
+    const work = this.#reads.workOf(op, bytes, start, end);
     if (work < COSTLY_WORK) return false;
     // A long setWatches continues over several turns, each starting when reading is resumed.
-    if (!isSetWatches(op) && this.#turn.takes(work, writes)) return false;
+    if (!isSetWatches(op) && this.#turn.takes(work, false)) return false;
     connection.stash = this.#kept.request(xid, op, this.nowMs, bytes, start, end, end - start, work);
     this.#holdBack(connection);
     return true;
@@ -330,10 +328,12 @@ export class Requests {
   // ---- requests that wait
 
   #write(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): void {
-    const work = workOfWrite(op, bytes, start, end) + connection.workOfEvents + workOfIdentities(connection);
+    const own = workOfWrite(op, bytes, start, end);
+    const mustWait = own >= COSTLY_WORK && mayBeCostly(op) && !this.#turn.takes(own, true);
+    const work = own + connection.workOfEvents + workOfIdentities(connection);
     // After a sync: the commit could overtake it; a read between the two would then see a write that was sent after it.
     // Besides, nobody may keep the costly requests of others waiting with a stream of costly writes.
-    if (connection.queue.syncs > 0 || (work >= COSTLY_WORK && this.#turn.someWait)) {
+    if (mustWait || connection.queue.syncs > 0 || (work >= COSTLY_WORK && this.#turn.someWait)) {
       connection.stash = this.#kept.request(xid, op, this.nowMs, bytes, start, end, end - start, work);
       return this.#holdBack(connection);
     }
