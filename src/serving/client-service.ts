@@ -95,7 +95,8 @@ export class ClientService {
     database.watches = this.watches;
     const reads = new Reads(database, this.watches, config, counters, {
       event: (watcher, type, path) => notifications.missed(watcher, type, path),
-      watchesTooMuch: (watcher) => void notifications.overflowed.add(watcher),
+      watchesTooMuch: (watcher) =>
+        void notifications.overflowed.set(watcher, "its watches take too much memory (zoetrope.watchMemory)"),
       refused: (connection, reason, bytes) =>
         this.#connections.warn(connection, `A request is refused: ${reason}`, bytes),
     });
@@ -436,10 +437,7 @@ export class ClientService {
     this.#touched.push(connection);
   }
 
-  readonly #overflowed = (connection: ClientConnection): void => {
-    const watches = this.watches.bytesOf(connection);
-    if (watches > this.#options.config.watchMemoryBytes)
-      this.#connections.disconnect(connection, "its watches take too much memory (zoetrope.watchMemory)", watches);
-    else this.#connections.disconnect(connection, "it does not read its watch events", connection.unsent);
+  readonly #overflowed = (connection: ClientConnection, reason: string): void => {
+    this.#connections.disconnect(connection, reason, this.memory.of(connection));
   };
 }

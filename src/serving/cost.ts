@@ -159,10 +159,14 @@ export function workOfRead(op: number, record: number, answer: number, tree: Tre
  * Work of a write in addition to WORK_OF_WRITE. Its record is `bytes[start, end)`; a multi costs more with each op, an
  * ACL with each entry, a path with each level.
  */
-export function workOfWrite(op: number, bytes: Buffer, start: number, end: number): number {
-  const length = end - start;
+export function workOfWrite(op: number, bytes: Buffer, start: number, end: number, identityBytes: number): number {
   if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return WORK_OF_PAUSED;
-  if (length < LONG_RECORD_BYTES) return 0;
+  const expansion = identityBytes < LONG_RECORD_BYTES ? 0 : workOfAuthEntries(identityBytes, bytes, start, end);
+  return end - start < LONG_RECORD_BYTES ? expansion : expansion + workOfLongRecord(op, bytes, start, end);
+}
+
+function workOfLongRecord(op: number, bytes: Buffer, start: number, end: number): number {
+  const length = end - start;
   if (op === OpCode.multi) return (length >>> 12) + (bytesWithoutData(bytes, start, end) >>> 4);
   if (op === OpCode.setACL) return length >>> 5;
   if (op === OpCode.reconfig) return length >>> 2;
@@ -178,6 +182,17 @@ export function workOfWrite(op: number, bytes: Buffer, start: number, end: numbe
 /** A learner sends the identities to the leader with each write and sync. */
 export function workOfIdentities({ identityBytes }: { readonly identityBytes: number }): number {
   return (identityBytes >>> 10) << 3;
+}
+
+const AUTH_SCHEME = Buffer.from("\0\0\0\x04auth");
+
+/** Each ACL entry `auth` in the record `bytes[start, end)` becomes one entry for each identity. */
+function workOfAuthEntries(identityBytes: number, bytes: Buffer, start: number, end: number): number {
+  const record = bytes.subarray(start, end);
+  let work = 0;
+  for (let at = record.indexOf(AUTH_SCHEME); at >= 0 && work < WORK_OF_PAUSED; at = record.indexOf(AUTH_SCHEME, at + 1))
+    work += identityBytes >>> 5;
+  return work;
 }
 
 const STATS = Buffer.from(STATS_NAME);

@@ -12,7 +12,7 @@ test("a session whose ephemeral paths have reached the limit gets no more until 
   const [client, other] = [server.connect(), server.connect()];
   const path = (i: number): string => `/${i}`.padEnd(512, "x");
   const errors = [0, 1, 2].map((i) => client.one(...op.create(path(i), EPHEMERAL)).err);
-  expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.QUOTAEXCEEDED]);
+  expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.BADARGUMENTS]);
   expect(client.one(...op.create(path(3))).err).toBe(ErrorCode.OK);
   expect(other.one(...op.create(path(4), EPHEMERAL)).err).toBe(ErrorCode.OK);
   other.one(...op.remove(path(0)));
@@ -71,4 +71,16 @@ test("a client at the limit of identities may repeat a login", () => {
   const client = new StandaloneServer({ maxIdentities: 1 }).connect();
   const errors = ["a:x", "a:x", "b:x"].map((login) => client.one(...op.auth("digest", login)).err);
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
+});
+
+test("a short ACL that many identities make long is a costly write", () => {
+  const server = new StandaloneServer();
+  const client = server.connect();
+  client.one(...op.create("/a"));
+  for (let i = 0; i < 100; i++) client.one(...op.auth("digest", `user${i}:secret`));
+  const acl = Array.from({ length: 32 }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
+  server.immediate = false;
+  const before = server.entries.length;
+  client.send(Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.setAcl("/a", acl)))));
+  expect(server.entries.length).toBe(before + 1);
 });

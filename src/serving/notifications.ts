@@ -16,6 +16,7 @@ const NO_CAUSE = -1;
 const SHARED_BYTES = 32_768;
 /** A client with more output than this in the present turn counts as behind. */
 const MUCH_OUTPUT_BYTES = 4096;
+const TOO_MANY_EVENTS = "writes have caused more watch events at once than fit into zoetrope.clientMemory";
 
 type NotificationsConfig = Pick<ServingConfig, "skipAcl" | "clientMemoryBytes">;
 
@@ -37,8 +38,8 @@ export class Notifications {
   #isShared = false;
   /** Size of all events of this turn. One multi can cause gigabytes of them. */
   #bytesOfTurn = 0;
-  /** To be disconnected at the end of the turn, because their events or their watches take too much memory. */
-  readonly overflowed = new Set<ClientConnection>();
+  /** To be disconnected at the end of the turn, each with the reason for the log. */
+  readonly overflowed = new Map<ClientConnection, string>();
 
   /** `silence` removes the watches of a client that will be disconnected. */
   constructor(
@@ -72,10 +73,10 @@ export class Notifications {
   }
 
   /** Calls `disconnect` for each client in `overflowed`. */
-  endTurn(disconnect: (watcher: ClientConnection) => void): void {
+  endTurn(disconnect: (watcher: ClientConnection, reason: string) => void): void {
     this.#bytesOfTurn = 0;
     if (this.overflowed.size === 0) return;
-    for (const watcher of this.overflowed) disconnect(watcher);
+    for (const [watcher, reason] of this.overflowed) disconnect(watcher, reason);
     this.overflowed.clear();
   }
 
@@ -90,7 +91,7 @@ export class Notifications {
     const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES;
     if (overflows(watcher) || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
       // The connection is closed later, because a txn is being applied.
-      this.overflowed.add(watcher);
+      this.overflowed.set(watcher, overflows(watcher) ? "it does not read its watch events" : TOO_MANY_EVENTS);
       return this.#silence(watcher);
     }
     const { length } = event;

@@ -94,7 +94,8 @@ export class PrepareChange {
     if (enforceQuota && this.#exceedsQuota(path, size, 1)) return ErrorCode.QUOTAEXCEEDED;
     const ephemeral = op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
     this.exceeded = this.#limitFor(path, ephemeral ? sessionId : null);
-    if (this.exceeded !== null) return ErrorCode.QUOTAEXCEEDED;
+    // Not QUOTAEXCEEDED, which older clients do not know: it ends the connection thread of kazoo 2.8.
+    if (this.exceeded !== null) return ErrorCode.BADARGUMENTS;
 
     if (enforceQuota) this.#use(path, size, 1, zxid);
     const parentCVersion = (parent.cversion + 1) | 0;

@@ -328,7 +328,7 @@ export class Requests {
   // ---- requests that wait
 
   #write(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): void {
-    const own = workOfWrite(op, bytes, start, end);
+    const own = workOfWrite(op, bytes, start, end, connection.identityBytes);
     const mustWait = own >= COSTLY_WORK && mayBeCostly(op) && !this.#turn.takes(own, true);
     const work = own + connection.workOfEvents + workOfIdentities(connection);
     // After a sync: the commit could overtake it; a read between the two would then see a write that was sent after it.

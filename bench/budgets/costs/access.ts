@@ -75,6 +75,23 @@ export const ACCESS: readonly Cost[] = [
     },
   },
   {
+    name: "auth-expansion",
+    what: "has 250 identities and pipelines short ACLs with 32 different entries `auth`",
+    async ask(_, open) {
+      const client = await open();
+      await authenticate(client, 250);
+      await client.ask([create("/a")]);
+      client.repeat(
+        200,
+        setAcl(
+          "/a",
+          range(32).map((perms) => ({ perms, scheme: "auth", id: "" })),
+        ),
+      );
+      await client.answered();
+    },
+  },
+  {
     name: "acl-entries",
     what: "makes nodes with 20,000 ACL entries each, and reads them with 250 identities",
     async ask(_, open) {
