@@ -165,6 +165,17 @@ describe("reading the log for a learner", () => {
     expect(result.outcome).toBe("gap");
   });
 
+  test("is refused if there are many small files, unless a snapshot would be much larger", () => {
+    const server = StorageHarness.fresh();
+    for (let zxid = 1; zxid < 40; zxid += 2) {
+      server.logDurably(zxid, zxid + 1);
+      server.takeSnapshot();
+    }
+    const reads = [2 ** 20, 2 ** 30].map((maxBytes) => read(server, 1, 40, { maxBytes }));
+    server.settle();
+    expect(reads.map(({ outcome }) => outcome)).toEqual(["tooLarge", "complete"]);
+  });
+
   test("is refused if the log files are too large; padding does not count", () => {
     const server = threeLogs();
     const bytes = 16 + 10 * (13 + createTxn(0x11).entry.length);

@@ -15,6 +15,13 @@ import { LogWalk, type Step } from "./log-walk.ts";
 import type { ActiveLog } from "./log-writer.ts";
 import type { LogReading, LogReadingEnd, LogVisitor } from "./storage-facts.ts";
 
+/**
+ * Beyond a few files, each counts as at least so many bytes. Reading hundreds of small files from a slow disk can take
+ * longer than initLimit, at each attempt of the learner, while a snapshot needs no disk.
+ */
+const FEW_FILES = 16;
+const BYTES_PER_FILE = 2 ** 20;
+
 export interface LogReaderOptions {
   readonly disk: DiskClient;
   readonly from: Zxid;
@@ -85,7 +92,8 @@ export class LogReader implements LogReading {
     if (logs.length === 0 || logs[0]!.zxid > from) return this.#end("missing");
     // The padding of the active file is not read and does not count.
     const bytes = logs.reduce((sum, log) => sum + (log.name === active?.name ? active.end : log.size), 0);
-    if (maxBytes > 0 && bytes > maxBytes) return this.#end("tooLarge");
+    if (maxBytes > 0 && (bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / BYTES_PER_FILE)))
+      return this.#end("tooLarge");
     this.#read(logs);
   }
 
