@@ -288,20 +288,20 @@ export class Database {
   }
 
   /**
-   * Deletes what the session owns, and then the listed paths: when a log is replayed over a fuzzy snapshot, these may be
-   * missing or belong to somebody else.
+   * Deletes the listed paths in their order, and then what else the session owns. When a log is replayed over a fuzzy
+   * snapshot, listed paths may be missing or belong to somebody else.
    */
   #closeSession(txn: Txn, paths: readonly string[] | null): void {
     const { owned } = this;
     const { sessionId, zxid } = txn;
+    if (paths !== null) {
+      for (const path of paths) this.#delete(path, zxid);
+    }
     for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
       // Only during replay can the node have children, which are deleted with it and may be next in the list.
       const next = this.tree.numChildren(node) === 0 ? owned.next(node) : null;
       this.#deleteNode(node, zxid);
       node = next ?? owned.firstOf(sessionId);
-    }
-    if (paths !== null) {
-      for (const path of paths) this.#delete(path, zxid);
     }
     this.sessions.delete(sessionId);
   }
