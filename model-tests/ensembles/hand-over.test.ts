@@ -74,7 +74,12 @@ test.skipIf(apacheClassPath === null)(
       ensemble.startAll();
       await ensemble.serves();
     }
-    const outcome = await zoetrope("lead", "1", "--admin", admin);
+    let outcome = await zoetrope("lead", "1", "--admin", admin);
+    // The others wait only 200 ms for the successor's vote. If it is late, the command says so and can be repeated.
+    if (outcome.output.includes("Server 3 was elected instead")) {
+      await ensemble.serves();
+      outcome = await zoetrope("lead", "1", "--admin", admin);
+    }
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
     expect((await ensemble.leader()).id).toBe(1);
   },

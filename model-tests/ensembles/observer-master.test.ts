@@ -52,6 +52,9 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   expect((await Promise.all(sets)).at(-1)).toMatchObject({ version: 300 });
   expect(seen).toEqual(["NodeDataChanged"]);
   await other.sync(path);
+  // Apache's leader may answer a sync of its own client before it has applied everything that is committed.
+  if (ensemble.server(3).kind === "apache")
+    await until("the leader to apply the writes", async () => (await other.exists(path))?.version === 300);
   expect(String((await other.getData(path)).data)).toBe("value 299");
   await other.setData(path, "from the leader");
   await zk.sync(path);
