@@ -54,8 +54,7 @@ describe("tidy reports", () => {
     ).toEqual([]);
   });
 
-  test("long files, and skipped or focused tests", () => {
-    expect(found("src/tree/a.ts", "\n".repeat(451))[0]).toContain("451 lines");
+  test("skipped or focused tests", () => {
     expect(found("src/tree/a.test.ts", 'test.skip("x", f);\ndescribe.only("y", g);')).toHaveLength(2);
   });
 

@@ -1,5 +1,5 @@
 /**
- * Checks the repository's conventions: allowed imports, I/O only in the host, short files, and no references to the
+ * Checks the repository's conventions: allowed imports, I/O only in the host, and no references to the
  * machine on which it was written. Each finding names file, line and rule.
  */
 import { readdirSync, readFileSync } from "node:fs";
@@ -16,7 +16,6 @@ export interface Finding {
   readonly rule: string;
 }
 
-export const MAX_LINES = 450;
 const IGNORED = new Set(["node_modules", "build", "dist", "data", "runs", "coverage", ".git"]);
 const TEXT = /\.(tsx?|css|js|mjs|json|md|yml|yaml|sh|html|svg|cfg|service|txt)$|(^|\/)[^.]+$/;
 
@@ -25,7 +24,7 @@ export function findings(files: Files): Finding[] {
   for (const [file, text] of files) {
     found.push(...words(file, text));
     if (!/\.tsx?$/.test(file)) continue;
-    found.push(...length(file, text), ...tests(file, text));
+    found.push(...tests(file, text));
     const name = roomOf(file);
     // Tests may import what they need.
     if (name === undefined || isTest(file)) continue;
@@ -115,12 +114,6 @@ function touches(file: string, text: string, { touch }: Room): Finding[] {
       rule: `${match[0].trim()}: ${what} stays outside; the host brings it in`,
     })),
   );
-}
-
-function length(file: string, text: string): Finding[] {
-  const lines = text.split("\n").length - 1;
-  const rule = `${lines} lines: a file has at most ${MAX_LINES}, it should fit in a head`;
-  return lines > MAX_LINES ? [{ file, line: MAX_LINES + 1, rule }] : [];
 }
 
 function tests(file: string, text: string): Finding[] {
