@@ -48,6 +48,7 @@ export class NodeDisk {
   readonly #files = new Map<string, OpenFile>();
   /** Files created here whose directory entries have not been synced yet. */
   readonly #unnamed = new Set<string>();
+  readonly #whenIdle: (() => void)[] = [];
 
   constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void) {
     this.#dirs = dirs;
@@ -66,8 +67,9 @@ export class NodeDisk {
     this.#start(path, started, effect);
   }
 
-  /** Closes all open files. Effects in progress may fail. */
+  /** Waits for all effects and closes the files. Only then may somebody else use the directories. */
   async close(): Promise<void> {
+    if (this.#lanes.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
     for (const path of [...this.#files.keys()]) await this.#closeFile(path);
   }
 
@@ -113,6 +115,7 @@ export class NodeDisk {
     if (next === undefined) this.#lanes.delete(path);
     this.#deliver(input);
     if (next !== undefined) this.#start(path, lane, next);
+    else if (this.#whenIdle.length > 0 && this.#lanes.size === 0) for (const idle of this.#whenIdle.splice(0)) idle();
   }
 
   async #answer(path: string, effect: DiskEffect): Promise<DiskInput> {
@@ -198,8 +201,10 @@ export class NodeDisk {
     await writeAll(handle, bytes, offset);
     if (!sync) return NOTHING;
     await handle.datasync();
+    // If this fails for lack of space, the retry must sync the directory.
+    if (this.#unnamed.has(path)) await syncDirectory(this.#dirs[area]);
+    this.#unnamed.delete(path);
     file.synced = true;
-    if (this.#unnamed.delete(path)) await syncDirectory(this.#dirs[area]);
     // Two consecutive synced writes indicate a log, for which an appender is opened. It is replaced if the log has
     // grown beyond it or was overwritten.
     if (again && (file.appender === null || !beyond || !file.appender.takes(file.end, 1))) {

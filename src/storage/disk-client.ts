@@ -50,8 +50,13 @@ export class DiskClient {
   readonly #effects: () => { push(effect: DiskEffect): unknown };
   readonly #waiting = new Map<number, Waiting>();
   readonly #options: DiskClientOptions;
-  /** Writes that failed because the disk was full. */
-  readonly withoutRoom = new Set<DiskEffect>();
+  /** Writes that found the disk full and have not ended since. */
+  readonly #withoutRoom = new Set<DiskEffect>();
+  /**
+   * Those of them that the disk is not working on. Only these may be retried: the first attempt that succeeds returns the
+   * bytes to their owner, so a second one would write whatever the owner puts there next.
+   */
+  readonly #toRetry: DiskEffect[] = [];
   #fullSinceMs = 0;
   #triedMs = 0;
   #lastId = 0;
@@ -63,7 +68,7 @@ export class DiskClient {
 
   /** Whether the disk is full and writes are waiting for free space. */
   get isFull(): boolean {
-    return this.withoutRoom.size > 0;
+    return this.#withoutRoom.size > 0;
   }
 
   /** Retries writes that found the disk full. To be called regularly as long as there are any. */
@@ -71,7 +76,7 @@ export class DiskClient {
     const nowMs = this.#options.environment.monotonicMs();
     if (nowMs - this.#triedMs < RETRY_MS) return;
     this.#triedMs = nowMs;
-    for (const effect of this.withoutRoom) this.#effects().push(effect);
+    for (const effect of this.#toRetry.splice(0)) this.#effects().push(effect);
   }
 
   /** Receives the result of an effect. Ignores those of effects that others sent (with ids below zero) or that were abandoned. */
@@ -82,7 +87,7 @@ export class DiskClient {
     if (input.type === "DISK_FAILED" && repeatable !== null && isFull(input.code))
       return this.#awaitRoom(repeatable, waiting.file);
     this.#waiting.delete(input.id);
-    if (repeatable !== null && this.withoutRoom.delete(repeatable) && !this.isFull) this.#tellRoom();
+    if (repeatable !== null && this.#withoutRoom.delete(repeatable) && !this.isFull) this.#tellRoom();
     if (input.type === "DISK_DONE") return waiting.done(null, input);
     const { code, message } = input;
     const { what, file, offset } = waiting;
@@ -93,7 +98,8 @@ export class DiskClient {
   /** Ignores the results of all operations in progress. The operations themselves continue. */
   abandon(): void {
     this.#waiting.clear();
-    this.withoutRoom.clear();
+    this.#withoutRoom.clear();
+    this.#toRetry.length = 0;
   }
 
   list(area: DiskArea, done: (failure: StorageFailure | null, files: readonly StoredFile[]) => void): void {
@@ -169,7 +175,8 @@ export class DiskClient {
       const message = "The disk is full: writes wait until there is room, reads continue.";
       report({ level: "error", message, data: { code: "DISK_FULL", file } });
     }
-    this.withoutRoom.add(write);
+    this.#withoutRoom.add(write);
+    this.#toRetry.push(write);
   }
 
   #tellRoom(): void {

@@ -143,7 +143,7 @@ export class Storage {
 
   /** Called at the end of a turn: writes the collected txns, or does so right after the group that is under way. */
   flush(): void {
-    if (this.disk.withoutRoom.size > 0) this.disk.retry();
+    if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
   }
 
