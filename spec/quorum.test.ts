@@ -67,7 +67,7 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
           .filter(
             (candidate) => candidate === NO_ZXID || isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
           )
-          .reduce((a, b) => (a > b ? a : b));
+          .reduce((a, b) => Math.max(a, b) as Zxid);
         expect(commitPoint(config, position)).toBe(expected);
       },
     ),

@@ -1,6 +1,6 @@
 /**
- * Our recipes and Apache Curator's alternate on the same nodes. CURATOR_HOME must be a directory with curator-recipes,
- * curator-x-discovery and their dependencies; otherwise the test is skipped.
+ * Our recipes and Apache Curator's alternate on the same nodes. The test needs Debian's packages of Curator, or in
+ * CURATOR_HOME a directory with curator-recipes, curator-x-discovery and their dependencies.
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -19,17 +19,16 @@ import {
   registerService,
 } from "../../src/client/recipes/index.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
-import { javaCompiler, unless } from "../support/installed.ts";
+import { curatorClassPath, javaCompiler, unless } from "../support/installed.ts";
 import { Conversation } from "../support/interactive-program.ts";
 
-const home = process.env["CURATOR_HOME"];
-const installed = home !== undefined && javaCompiler;
+const installed = curatorClassPath !== null && javaCompiler;
 
 test.skipIf(!installed)(`Curator's recipes${unless(installed, "Curator")}`, { timeout: 90_000 }, async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true, clock: "running" });
   const zk = ensemble.connect();
   const source = join(import.meta.dirname, "CuratorSession.java");
-  const command = ["-cp", join(home as string, "*"), source, ensemble.connectString];
+  const command = ["-cp", curatorClassPath as string, source, ensemble.connectString];
   await using curator = new Conversation("java", command, { timeoutMs: 60_000 });
 
   const waitsFor = async (asked: Promise<Lease>): Promise<Lease> => {

@@ -8,7 +8,7 @@ import type { ServerProcess } from "../support/server-process.ts";
 import { sleep } from "../support/until.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
-const LEADER_KILLS = 3;
+const LEADER_KILLS = Number(process.env["LEADER_KILLS"] ?? 3);
 const WRITERS = 4;
 
 async function startWriters(ensemble: Ensemble): Promise<SteadyWriter[]> {
@@ -49,7 +49,7 @@ async function expectNothingLost(ensemble: Ensemble, writers: readonly SteadyWri
     expect(differences(writers, await loadOf(server)), `on server ${server.id}`).toEqual({ lost: [], invented: [] });
 }
 
-test("after three kill -9 of the leader, no acknowledged write is lost and all sessions continue", {
+test("after repeated kill -9 of the leader, no acknowledged write is lost and all sessions continue", {
   timeout: 300_000,
 }, async () => {
   await using ensemble = await startEnsemble({ servers: 3 });

@@ -27,6 +27,16 @@ export const apacheTlsClassPath: string | null = (() => {
   return jars.length === 0 ? null : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
 })();
 
+/** Class path of Apache Curator with its recipes and service discovery, or null. */
+export const curatorClassPath: string | null = (() => {
+  const home = process.env["CURATOR_HOME"];
+  if (home !== undefined) return join(home, "*");
+  const curator = ["client", "framework", "recipes", "x-discovery"].map((part) => `curator-${part}`);
+  const names = [...curator, "guava", "jackson-core", "jackson-annotations", "jackson-databind"];
+  const jars = names.map((name) => `/usr/share/java/${name}.jar`);
+  return apacheClassPath !== null && jars.every((jar) => existsSync(jar)) ? [apacheClassPath, ...jars].join(":") : null;
+})();
+
 /** Whether Java source files can be run. */
 export const javaCompiler: boolean = apacheClassPath !== null && run("javac", ["-version"]);
 

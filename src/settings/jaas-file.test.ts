@@ -28,6 +28,7 @@ test.for([
   ["Server {\n x a=b; };", "line 2: expected required, requisite, sufficient or optional, found a"],
   ["# users", "line 1: # has no meaning here"],
   ["A { };\nA { };", "line 2: there are two sections A"],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: Java's syntax for a system property
   ['A { x required a="${user.home}"; };', "line 1: ${user.home} is a Java system property"],
 ] as const)("an error is reported with its line: %s", ([text, message]) => {
   expect(() => parseJaasFile(text)).toThrow(message);
