@@ -107,6 +107,7 @@ export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {
   OVERFLOWED: "wire",
   SILENT: "clock",
   ROLE_ENDED: "inside",
+  LEASE_ENDED: "inside",
   LOST: "wire",
 };
 

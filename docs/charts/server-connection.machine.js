@@ -20,6 +20,14 @@ export default createMachine({
         ]
       }
     ],
+    "LEASE_ENDED": [
+      {
+        "target": "#server-connection.closed",
+        "actions": [
+          "connection.destroy"
+        ]
+      }
+    ],
     "LOST": [
       {
         "target": "#server-connection.closed"

@@ -101,10 +101,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: "early-expiry",
     about: "Sessions expire after a fifth of their timeout.",
     file: "src/session/session-tracker.js",
-    before: `        session.timeoutMs = timeoutMs;
-        queue.touch(session, timeoutMs, nowMs);`,
-    after: `        session.timeoutMs = timeoutMs;
-        queue.touch(session, timeoutMs / 5, nowMs);`,
+    before: `if (nowMs + timeoutMs >= session.deadlineMs)
+            queue.touch(session, timeoutMs, nowMs);`,
+    after: "queue.touch(session, timeoutMs / 5, nowMs);",
     workloads: ["lock", "sessions"],
     nemesis: "none",
     breaks: ["S2 no early expiry"],

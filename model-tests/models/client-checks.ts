@@ -42,6 +42,8 @@ const JOINED: SessionBounds = {
  * (ZOOKEEPER-2886).
  */
 const STEALING: SessionBounds = { ...CLOSING, scripts: ["WW"], breaks: 2, torn: 0, connected: true };
+/** MC6: the client moves and the leader changes, while a write and a closeSession wait at the old server. */
+const LATE: SessionBounds = { ...STEALING, scripts: ["WX"], breaks: 1, leaderChanges: 1 };
 /** MC6: another client tries to take over the session. */
 const INTRUDING: SessionBounds = { ...CLOSING, scripts: ["E", ""], torn: 0, swift: true, intruder: true };
 /**
@@ -130,6 +132,7 @@ export const CLIENT_CHECKS: readonly Check[] = [
   sessions("sessions/MC6 leader change", LEADING, [expired, cutOff]),
   sessions("sessions/MC6 joined", JOINED, [expired, told]),
   sessions("sessions/MC6 stealing", STEALING, [moved, stolen], true),
+  sessions("sessions/MC6 late requests", LATE, [moved]),
   sessions("sessions/MC6 intruder", INTRUDING, [refused]),
   {
     name: "sessions/local",

@@ -6,6 +6,7 @@
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/protocol/error-codes.ts";
 import { OpCode } from "../../src/protocol/opcodes.ts";
+import { isSessionMove } from "../../src/protocol/session-move.ts";
 import { sessionPassword } from "../../src/protocol/session-password.ts";
 import { makeTxn, type Txn } from "../../src/protocol/txn.ts";
 import { saysSessionMoved } from "../../src/serving/txn-reply.ts";
@@ -173,15 +174,22 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     story:
       "As before, but observed by the client: a write of its old connection is executed after one of its new connection.",
     killer: "WritesInOrder",
-    depth: 13,
+    depth: 15,
     rules: { tracker: tracked(OwnerlessTracker) },
     bounds: { scripts: ["WW"], breaks: 1 },
+  }),
+  mutant("a server keeps the connection of a session that has moved", {
+    story: "The next leader knows no owners, so it accepts a write that has waited at the client's old server.",
+    killer: "OneOwner",
+    depth: 8,
+    rules: { hand: (service, txn, result) => void (isSessionMove(txn) || service.committed(txn, result)) },
+    bounds: { scripts: ["W"], breaks: 1, leaderChanges: 1, connected: true },
   }),
   mutant("M28 the client receives SESSIONMOVED", {
     story:
       "ZOOKEEPER-710, -2886: a late message of the old server takes the session back. If the client's connection stayed open, all its writes would fail with SESSIONMOVED.",
     killer: "NoSessionMovedReply",
-    depth: 16,
+    depth: 20,
     rules: { hand: answersMoved },
     bounds: { scripts: ["W"], breaks: 2, swift: false, connected: true },
   }),
@@ -203,7 +211,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   mutant("M30 relativeZxid is newer than what the client has seen", {
     story: "ZOOKEEPER-1412: the client receives no event for a change that happened while it was disconnected.",
     killer: "NoWatchIsLost",
-    depth: 17,
+    depth: 18,
     rules: { send: (hex) => (isSetWatches(hex) ? patched(hex, 12, "0000ffffffffffff") : hex) },
     bounds: { scripts: ["G"], breaks: 1, others: "W" },
   }),
@@ -211,7 +219,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     story:
       "ZOOKEEPER-1412, the opposite case: the client receives an event for a change that it knew when it set the watch.",
     killer: "NoSurplusEvents",
-    depth: 15,
+    depth: 16,
     rules: { send: (hex) => (isSetWatches(hex) ? patched(hex, 12, "0000000000000000") : hex) },
     bounds: { scripts: ["G"], breaks: 1 },
   }),
@@ -226,7 +234,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   mutant("a session's password is not checked", {
     story: "The server accepts a session id without its password.",
     killer: "PasswordIsChecked",
-    depth: 8,
+    depth: 10,
     rules: { hears: withPassword },
     bounds: { scripts: ["", ""], intruder: true },
   }),
@@ -273,10 +281,14 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     bounds: { scripts: [""], breaks: 1 },
   }),
   mutant("the client does not send its last zxid", {
-    story: "The client connects to a server with older data than it has already seen.",
+    story:
+      "The client connects to a server with older data than it has already seen, which answers without waiting for a move.",
     killer: "ZxidNeverFalls",
     depth: 15,
-    rules: { send: (hex) => (isConnectRequest(hex) ? patched(hex, SEEN_AT, "0000000000000000") : hex) },
+    rules: {
+      revalidation: "own tree",
+      send: (hex) => (isConnectRequest(hex) ? patched(hex, SEEN_AT, "0000000000000000") : hex),
+    },
     bounds: { scripts: ["RR"], breaks: 1, others: "W" },
   }),
   mutant("proposals are applied before they are committed", {

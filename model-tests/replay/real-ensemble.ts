@@ -126,12 +126,12 @@ export class RealEnsemble {
   }
 
   /** Notifies the servers one by one that `leader` leads, until all serve. */
-  bringUp(leader: number, followers: readonly number[]): void {
+  bringUp(leader: number, followers: readonly number[], isHeld?: (link: RealLink, parcel: Parcel) => boolean): void {
     const quorum = Math.floor(this.members.length / 2) + 1;
     for (const [at, index] of [leader, ...followers].entries()) {
       this.member(index).elect(leader + 1);
       this.gather();
-      if (at + 1 >= quorum) this.runOut();
+      if (at + 1 >= quorum) this.runOut(isHeld);
     }
   }
 

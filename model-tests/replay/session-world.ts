@@ -1,9 +1,10 @@
 /**
  * Real clients and servers that execute the steps of the session models: servers 1 and 2 follow and serve clients,
- * server 3 leads. As in the models, the leader's answer to a question about a session may overtake earlier commits.
+ * server 3 leads. As in the models, only the leader's clock runs, and heartbeats overtake all other packets.
  */
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/protocol/jute-writer.ts";
+import { isHeartbeat } from "../../src/protocol/quorum-packet.ts";
 import { ConnectRequest } from "../../src/protocol/records.ts";
 import { decodeTxn, type Txn } from "../../src/protocol/txn.ts";
 import type { FakeDisk } from "../../src/testing/fake-disk.ts";
@@ -43,7 +44,9 @@ const isNamed =
   (...names: string[]) =>
   ({ name }: Parcel): boolean =>
     names.includes(name);
-const isForLeader = isNamed("REQUEST", "REVALIDATE");
+const isBeat = (parcel: Parcel): boolean =>
+  isNamed("PING", "REVALIDATE")(parcel) && new PacketReader().read(parcel.bytes).every(isHeartbeat);
+const isForLeader = (parcel: Parcel): boolean => isNamed("REQUEST", "REVALIDATE")(parcel) && !isBeat(parcel);
 
 export class RealSessions {
   readonly clients: readonly ClientCore[];
@@ -228,10 +231,7 @@ export class RealSessions {
   // --- the leader
 
   lead(s: number): void {
-    const link = this.#link(s);
-    this.#ensemble.deliver(link, "up", isForLeader);
-    this.#gather();
-    this.#ensemble.deliver(link, "down", isNamed("REVALIDATE"));
+    this.#ensemble.deliver(this.#link(s), "up", isForLeader);
     this.#gather();
   }
 
@@ -270,7 +270,8 @@ export class RealSessions {
     for (const link of [...this.#ensemble.links]) this.#ensemble.close(link, "learner");
     this.#ensemble.gather();
     for (const s of FOLLOWERS) this.#ensemble.member(s).answerAll();
-    this.#ensemble.bringUp(LEADER, FOLLOWERS);
+    // What the followers submit again arrives in later steps.
+    this.#ensemble.bringUp(LEADER, FOLLOWERS, (_, parcel) => isForLeader(parcel));
     this.log.length = Math.min(this.log.length, this.committed + kept);
     this.committed = this.log.length;
     this.applied.fill(this.log.length);
@@ -294,20 +295,22 @@ export class RealSessions {
   }
 
   tick(): void {
-    // Followers report their clients' activity in answer to a ping.
-    this.#ping();
+    // Followers report their clients' activity.
+    for (const s of FOLLOWERS) this.#ensemble.member(s).fire("tick");
+    this.#gather();
     this.#nowMs += TICK_MS;
-    for (const { world } of this.#ensemble.members) world.nowMs = this.#nowMs;
-    this.#ping();
+    const leader = this.#ensemble.member(LEADER);
+    leader.world.nowMs = this.#nowMs;
+    leader.fire("tick");
+    this.#gather();
   }
 
-  #ping(): void {
-    this.#ensemble.member(LEADER).fire("tick");
-    this.#gather();
-    for (const way of ["down", "up"] as const)
-      for (const s of FOLLOWERS) {
-        while (this.#ensemble.deliver(this.#link(s), way, isNamed("PING"))) this.#gather();
-      }
+  /** Delivers a packet that is no step of the models: a heartbeat, or an answer about a session that no commit precedes. */
+  #deliverInstant(link: RealLink): boolean {
+    const ensemble = this.#ensemble;
+    if (ensemble.deliver(link, "up", isBeat) || ensemble.deliver(link, "down", isBeat)) return true;
+    const next = link.down.underWay.find(isNamed("COMMIT", "REVALIDATE"));
+    return next?.name === "REVALIDATE" && ensemble.deliver(link, "down", isNamed("REVALIDATE"));
   }
 
   #link(s: number): RealLink {
@@ -319,7 +322,8 @@ export class RealSessions {
   #proposalsSeen = new Set<number>();
 
   #gather(): void {
-    this.#ensemble.gather();
+    do this.#ensemble.gather();
+    while (FOLLOWERS.some((s) => this.#ensemble.between(s, LEADER).some((link) => this.#deliverInstant(link))));
     // There is no link while a new leader takes over.
     for (const { name, zxid, bytes } of this.#ensemble.between(0, LEADER)[0]?.down.underWay ?? []) {
       if (name !== "PROPOSAL" || this.#proposalsSeen.has(zxid)) continue;

@@ -1,7 +1,13 @@
 /** Records the events in a simulated ensemble, one per line: chart steps, packets between servers, and disk writes. */
 import { formatZxid } from "../../spec/vocabulary.ts";
 import type { Effect, Input } from "../../src/boundary/io.ts";
-import { PacketType, packetName, QuorumPacketDecoder, SNAP_SIGNATURE } from "../../src/protocol/quorum-packet.ts";
+import {
+  isHeartbeat,
+  PacketType,
+  packetName,
+  QuorumPacketDecoder,
+  SNAP_SIGNATURE,
+} from "../../src/protocol/quorum-packet.ts";
 import type { SimServer } from "../../src/testing/sim-server.ts";
 
 /** Packet types whose zxid is meaningful. */
@@ -93,7 +99,7 @@ export class Recorder {
       stream.decoder.push(rest);
     } else stream.decoder.push(bytes);
     for (let packet = stream.decoder.next(); packet !== null; packet = stream.decoder.next()) {
-      if (packet.type !== PacketType.PING) {
+      if (!isHeartbeat(packet)) {
         const zxid = WITH_ZXID.has(packet.type) ? ` ${formatZxid(packet.zxid)}` : "";
         this.line(`${sim.id}→${to} ${packetName(packet.type)}${zxid}`);
       }

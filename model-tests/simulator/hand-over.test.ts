@@ -84,7 +84,7 @@ test("each server becomes the leader in turn, and no client of any server notice
   expect(checkTraces(recorder.sources()).violation).toBeNull();
 });
 
-test("if the successor is killed at any moment, the others continue with a leader, and their clients do not notice", async () => {
+test("if the successor is killed at any moment, the others continue with a leader, and keep their clients unless they miss an epoch", async () => {
   const leaders = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) {
     const load = await loaded({ seed });
@@ -100,10 +100,15 @@ test("if the successor is killed at any moment, the others continue with a leade
     await load.stop();
     const { violations } = load;
     const lost = load.lost.filter((name) => name !== successor.name);
-    expect({ seed, violations, lost, serving: world.serving().length }).toEqual({
+    // Nobody knows whether a session has moved in an epoch that these servers have not served in.
+    const served = world.reports.filter(({ report }) => ["serving", "leading"].includes(report.message));
+    const missedEpoch = (name: string): boolean =>
+      served.filter(({ server }) => server === name).some(({ report }, i) => report.data?.["epoch"] !== i + 1);
+    const others = world.servers.filter((server) => server !== successor).map(({ name }) => name);
+    expect({ seed, violations, lost: new Set(lost), serving: world.serving().length }).toEqual({
       seed,
       violations: [],
-      lost: [],
+      lost: new Set(others.filter(missedEpoch)),
       serving: 2,
     });
     expect(load.answered).toBeGreaterThan(before + 20);

@@ -33,6 +33,7 @@ export const CONFIG: ServingConfig = {
   tickTimeMs: 2000,
   localSessionsEnabled: false,
   localSessionsUpgradingEnabled: false,
+  sessionSecret: null,
   minSessionTimeoutMs: 4000,
   maxSessionTimeoutMs: 40_000,
   juteMaxBuffer: 0xfffff,
@@ -130,7 +131,11 @@ export class StandaloneServer implements Upstream {
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     if (!this.revalidates) return;
     const valid = this.tracker.revalidate(sessionId, timeoutMs, this.serverId, this.time.ms);
-    this.service.revalidated(sessionId, valid, timeoutMs);
+    this.service.revalidated(sessionId, valid);
+  }
+
+  renew(): void {
+    this.service.renewed();
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {
@@ -374,7 +379,7 @@ export function request(xid: number, type: number, write: (writer: JuteWriter) =
 }
 
 /** `passwd`: default is the correct one. */
-function connectRequest(fields: ConnectFields): RecordOf<typeof ConnectRequest> {
+export function connectRequest(fields: ConnectFields): RecordOf<typeof ConnectRequest> {
   const sessionId = (fields.sessionId ?? 0n) as SessionId;
   const passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId);
   return {

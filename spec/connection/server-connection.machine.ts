@@ -47,6 +47,8 @@ export type ServerConnectionEvent =
   | { readonly type: "SILENT" }
   /** The server stops serving, because its role in the ensemble has ended. */
   | { readonly type: "ROLE_ENDED" }
+  /** No leader with a quorum has confirmed the session in time, so the client must try another server. */
+  | { readonly type: "LEASE_ENDED" }
   /** The socket is gone. */
   | { readonly type: "LOST" };
 
@@ -72,6 +74,7 @@ const life = connectionSetup.createStateConfig({
   on: {
     SILENT: dropped,
     ROLE_ENDED: dropped,
+    LEASE_ENDED: dropped,
     LOST: ".closed",
   },
   states: {

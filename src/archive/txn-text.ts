@@ -2,6 +2,7 @@
 import type { Acl, SessionId } from "../../spec/vocabulary.ts";
 import { errorName } from "../protocol/error-codes.ts";
 import { OpCode } from "../protocol/opcodes.ts";
+import { isSessionMove } from "../protocol/session-move.ts";
 import type { Txn, TxnBody } from "../protocol/txn.ts";
 
 export interface NodeChange {
@@ -26,6 +27,7 @@ export function changesOf({ body }: Txn): readonly NodeChange[] {
 export function describeTxn(txn: Txn): string {
   const { body } = txn;
   if (body.type === OpCode.createSession) return `session begins, timeout ${body.timeOut} ms`;
+  if (isSessionMove(txn)) return "session moves to a new connection";
   if (body.type === OpCode.error) return `failed with ${errorName(body.err)}`;
   const changes = changesOf(txn).map(
     ({ action, path, details }) => `${action} ${path}${details === "" ? "" : ` (${details})`}`,

@@ -22,3 +22,10 @@ export interface Cryptography {
   /** Cryptographically secure, for challenges. */
   randomBytes(count: number): Buffer;
 }
+
+/** Compares in a time that does not depend on where the two differ. */
+export function isSameSecret(a: Buffer, b: Buffer): boolean {
+  let difference = a.length ^ b.length;
+  for (let at = 0; at < b.length; at++) difference |= (a[at] ?? 0) ^ (b[at] as number);
+  return difference === 0;
+}

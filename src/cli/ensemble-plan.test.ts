@@ -29,14 +29,17 @@ test.each([
 
 test("a member's generated configuration causes no warning", () => {
   const plan = planEnsemble(["--data", "/tmp/d"]);
-  const { config, warnings } = withMyId(parseConfig(zooCfg(plan, plan.members[1]!), "zoo.cfg"), "2");
+  const { config, warnings } = withMyId(
+    parseConfig(zooCfg(plan, plan.members[1]!), "zoo.cfg", () => "a secret of enough length"),
+    "2",
+  );
   expect(warnings).toEqual([]);
   expect(config).toMatchObject({ serverId: 2, standalone: false, clientPort: 2182, dataDir: "/tmp/d/2" });
 });
 
 test("a single server is standalone", () => {
   const plan = planEnsemble(["--servers", "1", "--data", "/tmp/d"]);
-  expect(parseConfig(zooCfg(plan, plan.members[0]!), "zoo.cfg")).toMatchObject({
+  expect(parseConfig(zooCfg(plan, plan.members[0]!), "zoo.cfg", () => "a secret of enough length")).toMatchObject({
     config: { standalone: true },
     warnings: [],
   });

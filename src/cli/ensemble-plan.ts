@@ -60,6 +60,10 @@ function parseOptions(args: readonly string[]): { servers: string; "client-port"
   }
 }
 
+export function sessionSecretFile({ dataDir }: EnsemblePlan): string {
+  return join(dataDir, "session-secret");
+}
+
 /** The configuration of a single server has no server lines, so that it is standalone. */
 export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
   const lines = [
@@ -71,6 +75,7 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
     `dataDir=${member.directory.replaceAll("\\", "\\\\")}`,
     `clientPort=${member.clientPort}`,
     `clientPortAddress=${HOST}`,
+    `zoetrope.sessionSecretFile=${sessionSecretFile(plan).replaceAll("\\", "\\\\")}`,
     "4lw.commands.whitelist=*",
     `admin.serverAddress=${HOST}`,
     `admin.serverPort=${member.adminPort}`,

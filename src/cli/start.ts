@@ -4,13 +4,22 @@
  * exits by itself has reported the reason and is not restarted, since the same would happen again.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { lockDirectories } from "../host/directory-lock.ts";
 import { makeDirectory } from "../host/load-config.ts";
 import { StartError } from "../host/start-error.ts";
-import { type EnsemblePlan, HOST, type MemberPlan, planEnsemble, UsageError, zooCfg } from "./ensemble-plan.ts";
+import {
+  type EnsemblePlan,
+  HOST,
+  type MemberPlan,
+  planEnsemble,
+  sessionSecretFile,
+  UsageError,
+  zooCfg,
+} from "./ensemble-plan.ts";
 import { modeOf } from "./four-letter-query.ts";
 import { choosePorts } from "./free-ports.ts";
 
@@ -204,6 +213,10 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
   );
   const { plan, notes } = await choosePorts(wanted);
   for (const note of notes) say(note);
+  inDirectory(plan.dataDir, () => {
+    const file = sessionSecretFile(plan);
+    if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
+  });
   for (const member of plan.members) {
     inDirectory(member.directory, () => {
       mkdirSync(member.directory, { recursive: true });

@@ -67,6 +67,10 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   const voters = config.servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
   const data = { server: config.serverId, voters, config: config.file, pid: process.pid };
   report({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
+  if (config.sessionSecret === null) {
+    const message = "Without zoetrope.sessionSecretFile, any client can take over any session, as in Apache ZooKeeper.";
+    report({ level: "info", message });
+  }
   let end: (code: number) => void = () => {};
   const ended = new Promise<number>((resolve) => {
     end = resolve;
@@ -308,6 +312,8 @@ class ServerHost {
     for (const close of this.#closers) close();
     this.#trace?.close();
     this.#audit?.close();
-    this.#end(code);
+    // A write that is still under way must not land in the files of the next server, or of a restore.
+    const end = (): void => this.#end(code);
+    this.#disk.close().then(end, end);
   }
 }

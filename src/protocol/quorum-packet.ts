@@ -12,13 +12,13 @@ import { TextMemo } from "./text-memo.ts";
 
 /** Leader.java's packet types; L leader, F follower, O observer. */
 export const PacketType = {
-  /** F→L: long sessionId, int cxid, int type, request record; authinfo = the client's ids. */
+  /** F→L: long sessionId, int cxid, int type, request record; authinfo = the client's ids. See RECORDS_MOVES. */
   REQUEST: 1,
   /** L→F: a txn entry. */
   PROPOSAL: 2,
   ACK: 3,
   COMMIT: 4,
-  /** F→L: repeated {long sessionId, int timeout}. */
+  /** F→L: repeated {long sessionId, int timeout}. With zxid -1 it is a report, and answers no ping of the leader. */
   PING: 5,
   /** F→L: long sessionId, int timeout. L→F: long sessionId, bool valid. */
   REVALIDATE: 6,
@@ -50,6 +50,19 @@ export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 /** LEADERINFO's data, and the protocolVersion of LearnerInfo. */
 export const LEARNER_PROTOCOL_VERSION = 0x10000;
 
+/**
+ * UPTODATE's data, which Apache ZooKeeper neither sends nor reads: the leader records moves of sessions as txns. The zxid
+ * of a learner's REQUEST is then the last txn that it has applied, instead of -1.
+ */
+export const RECORDS_MOVES = Buffer.from([1]);
+
+/**
+ * A REVALIDATE for this session, which never exists, asks the leader to confirm the reports before it. With the timeout
+ * `ANY_ORDER`, the answer may overtake those for other sessions; an observer master of Apache's does not allow that.
+ */
+export const RENEWAL = 0n as SessionId;
+export const ANY_ORDER = -1;
+
 /** The ustring that a leader appends to the SNAP stream. */
 export const SNAP_SIGNATURE = "BenWasHere";
 
@@ -63,6 +76,12 @@ export interface QuorumPacket {
 }
 
 const packetNames = new Map<number, string>(Object.entries(PacketType).map(([name, type]) => [type, name]));
+
+/** Whether the packet only keeps a link or sessions alive. */
+export function isHeartbeat({ type, data }: Pick<QuorumPacket, "type" | "data">): boolean {
+  if (type !== PacketType.REVALIDATE) return type === PacketType.PING;
+  return data !== null && data.length >= 8 && data.readInt32BE(0) === 0 && data.readInt32BE(4) === 0;
+}
 
 export function packetName(type: number): string {
   return packetNames.get(type) ?? `UNKNOWN(${type})`;
@@ -96,9 +115,10 @@ export function writeRequestPacket(
   writer: JuteWriter,
   { sessionId, cxid, op, body }: ForwardedRequest,
   authinfo: readonly Id[] | null,
+  zxid = -1,
 ): void {
   writer.int(PacketType.REQUEST);
-  writer.long(-1);
+  writer.long(zxid);
   writer.int(FORWARDED_HEAD_BYTES + body.length);
   writer.int64(sessionId);
   writer.int(cxid);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { JuteReader } from "./jute-reader.ts";
 import { ConnectResponse } from "./records.ts";
-import { isSessionPassword, sessionPassword } from "./session-password.ts";
+import { sessionPassword } from "./session-password.ts";
 
 const JAVA: [SessionId, string][] = [
   [0n as SessionId, "f22acd4a97e69d6d20a49bb638eadb38"],
@@ -26,16 +26,6 @@ test("the passwords of sessions that Apache ZooKeeper 3.8.0 opened", () => {
   expect(responses).toHaveLength(2);
   for (const { bytes } of responses) {
     const { sessionId, passwd } = ConnectResponse.read(new JuteReader(Buffer.from(bytes, "hex")));
-    expect(isSessionPassword(sessionId, passwd)).toBe(true);
+    expect(sessionPassword(sessionId)).toEqual(passwd);
   }
-});
-
-test("no other password is accepted, and none for session 0", () => {
-  const id = 7n as SessionId;
-  const password = sessionPassword(id);
-  expect(isSessionPassword(id, password.subarray(0, 15))).toBe(false);
-  expect(isSessionPassword(id, Buffer.concat([password, Buffer.alloc(1)]))).toBe(false);
-  expect(isSessionPassword(8n as SessionId, password)).toBe(false);
-  expect(isSessionPassword(id, null)).toBe(false);
-  expect(isSessionPassword(0n as SessionId, sessionPassword(0n as SessionId))).toBe(false);
 });

@@ -8,7 +8,7 @@ const MASK_48 = (1n << 48n) - 1n;
 export const PASSWORD_LENGTH = 16;
 
 /**
- * The password of a session: 16 bytes of java.util.Random seeded with the id (ZooKeeperServer.generatePasswd). Every
+ * Apache's password of a session: 16 bytes of java.util.Random seeded with the id (ZooKeeperServer.generatePasswd). Every
  * server derives the same password, so it is not stored and a session can move between servers.
  */
 export function sessionPassword(id: SessionId): Buffer {
@@ -20,9 +20,4 @@ export function sessionPassword(id: SessionId): Buffer {
     password.writeUInt32LE(Number(state >> 16n), at);
   }
   return password;
-}
-
-/** Whether `passwd` is the password of session `id`; never true for id 0. */
-export function isSessionPassword(id: SessionId, passwd: Buffer | null): boolean {
-  return id !== 0n && passwd !== null && passwd.equals(sessionPassword(id));
 }

@@ -436,8 +436,8 @@ export class EnsembleMember {
       openReadOnly: () => service.openReadOnly(self),
       close: () => service.close(effects()),
       synced: () => service.synced(),
-      revalidated: (sessionId, valid, timeoutMs) => service.revalidated(sessionId, valid, timeoutMs),
-      forEachTouched: (visit, most) => service.forEachTouched(visit, most),
+      revalidated: (sessionId, valid) => service.revalidated(sessionId, valid),
+      renewed: () => service.renewed(),
       primary: (broadcast, leadership) =>
         new Primary({ ...given, unexpected, ...reconfiguration.forPrimary }, broadcast, leadership),
     };

@@ -12,6 +12,7 @@ import {
   PacketType,
   packetName,
   type QuorumPacket,
+  RECORDS_MOVES,
   SNAP_SIGNATURE,
 } from "../protocol/quorum-packet.ts";
 import { LearnerInfo } from "../protocol/records.ts";
@@ -53,6 +54,8 @@ export class LeaderConnection {
   #lost = false;
   /** The leader under the list of the last reconfig, as named by the present one. */
   designatedLeader: ServerId | null = null;
+  /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
+  recordsMoves = false;
 
   constructor(link: PacketLink, options: LeaderConnectionOptions) {
     this.link = link;
@@ -124,8 +127,8 @@ export class LeaderConnection {
     this.link.send(PacketType.ACK, zxid);
   }
 
-  request(request: ForwardedRequest, authInfo: readonly Id[] | null): void {
-    this.link.sendRequest(request, authInfo);
+  request(request: ForwardedRequest, authInfo: readonly Id[] | null, zxid = -1): void {
+    this.link.sendRequest(request, authInfo, zxid);
   }
 
   packet(packet: QuorumPacket): void {
@@ -154,6 +157,7 @@ export class LeaderConnection {
         if (packet.data !== null) this.#options.leadersList(packet.data.toString("utf8"));
         return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });
       case PacketType.UPTODATE:
+        this.recordsMoves = packet.data?.equals(RECORDS_MOVES) === true;
         return this.#options.event({ type: "UPTODATE" });
       default:
         this.lost(`the leader sent ${packetName(packet.type)}, which this server does not know`);

@@ -8,7 +8,7 @@ import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from "
 import { JuteReader } from "../protocol/jute-reader.ts";
 import { JuteWriter } from "../protocol/jute-writer.ts";
 import { OpCode } from "../protocol/opcodes.ts";
-import { PacketType, type QuorumPacket } from "../protocol/quorum-packet.ts";
+import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../protocol/quorum-packet.ts";
 import type { HotFunctions } from "../runtime/hot-handlers.ts";
 import type { LoggedTxn } from "../storage/storage-facts.ts";
 import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
@@ -25,6 +25,7 @@ export interface LeaderState {
 }
 
 export class LeaderRole extends LearnerMaster {
+  readonly recordsMoves = true;
   readonly #reader = new JuteReader(Buffer.alloc(0));
   /**
    * Exist while the chart is in the broadcast phase: the bookkeeping of proposals, and the primary that creates them
@@ -213,10 +214,12 @@ export class LeaderRole extends LearnerMaster {
       });
       return;
     }
-    primary.submit({ sessionId, cxid, op, body: reader.rest(), authInfo: packet.authinfo ?? [], owner: handler.sid });
+    const request = { sessionId, cxid, op, body: reader.rest(), authInfo: packet.authinfo ?? [], owner: handler.sid };
+    if (packet.zxid > 0) primary.submitAt(request, packet.zxid);
+    else primary.submit(request);
   }
 
-  /** A learner's answer to PING: the sessions that were active since the last one. */
+  /** A learner's answer to PING, or its report: the sessions that were active since the last one. */
   touched({ data: touches }: QuorumPacket): void {
     const { primary, broadcast } = this;
     if (primary === null || broadcast === null) return;
@@ -231,11 +234,17 @@ export class LeaderRole extends LearnerMaster {
     if (primary === null || packet.data === null) return;
     const reader = new JuteReader(packet.data);
     const sessionId = reader.int64() as SessionId;
-    const valid = primary.revalidateFor(handler.sid, sessionId, reader.int());
-    const answer = new JuteWriter(16);
-    answer.int64(sessionId);
-    answer.bool(valid);
-    handler.send(PacketType.REVALIDATE, packet.zxid, answer.take());
+    const timeoutMs = reader.int();
+    const { zxid } = packet;
+    const answer = (valid: boolean): void => {
+      const writer = new JuteWriter(16);
+      writer.int64(sessionId);
+      writer.bool(valid);
+      if (!handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, writer.take());
+    };
+    if (sessionId === RENEWAL && timeoutMs === ANY_ORDER)
+      primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
+    else primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
   }
 
   /** Creates the broadcast core and its primary, which do not serve clients yet. */

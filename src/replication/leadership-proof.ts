@@ -28,6 +28,11 @@ export class LeadershipProof {
   readonly #links: () => Iterable<PingedLink>;
   readonly #ping: (link: PingedLink) => void;
   #pending: PendingSync[] = [];
+  /** Index of the oldest one that is not complete. */
+  #oldest = 0;
+  /** Those that wait only for a round; there is about one for each server. */
+  readonly #confirmations: Omit<PendingSync, "after">[] = [];
+  #roundsWanted = 0;
   #roundsStarted = 0;
   #roundsProven = 0;
   /** For the present round: the number of the ping that each link must have answered. */
@@ -46,16 +51,22 @@ export class LeadershipProof {
   }
 
   get pendingCount(): number {
-    return this.#pending.length;
+    return this.#pending.length - this.#oldest;
   }
 
   /**
    * Calls `complete` when the leader has confirmed its leadership and has committed `after`; in the order of the calls.
    */
   await(after: Zxid, committed: Zxid, complete: () => void): void {
-    const underWay = this.#roundsStarted > this.#roundsProven;
-    this.#pending.push({ after, round: this.#roundsStarted + 1, complete });
-    if (!underWay) this.#start();
+    this.#roundsWanted = this.#roundsStarted + 1;
+    this.#pending.push({ after, round: this.#roundsWanted, complete });
+    this.progress(committed);
+  }
+
+  /** Like `await`, but waits for no commit, not even behind a sync: sessions must live while disks are slow or full. */
+  confirm(committed: Zxid, complete: () => void): void {
+    this.#roundsWanted = this.#roundsStarted + 1;
+    this.#confirmations.push({ round: this.#roundsWanted, complete });
     this.progress(committed);
   }
 
@@ -66,19 +77,24 @@ export class LeadershipProof {
 
   /** To be called after an answered ping or a commit. */
   progress(committed: Zxid): void {
-    if (this.#roundsStarted > this.#roundsProven && this.#proven()) {
+    // A quorum of one confirms a round as soon as it has started.
+    while (this.#roundsProven < this.#roundsWanted) {
+      if (this.#roundsStarted === this.#roundsProven) this.#start();
+      if (!this.#proven()) break;
       this.#roundsProven = this.#roundsStarted;
-      if (this.#pending.some((sync) => sync.round > this.#roundsProven)) this.#start();
     }
-    let done = 0;
-    for (const sync of this.#pending) {
-      if (sync.round > this.#roundsProven || sync.after > committed) break;
+    // Each is removed before it is completed, because `complete` may ask for the next one.
+    while ((this.#confirmations[0]?.round ?? Number.POSITIVE_INFINITY) <= this.#roundsProven)
+      this.#confirmations.shift()?.complete();
+    for (;;) {
+      const sync = this.#pending[this.#oldest];
+      if (sync === undefined || sync.round > this.#roundsProven || sync.after > committed) break;
+      this.#oldest++;
       sync.complete();
-      done++;
     }
-    if (done > 0) this.#pending = this.#pending.slice(done);
-    // A quorum of one is confirmed at once, including the round that was just started.
-    if (this.#roundsStarted > this.#roundsProven && this.#proven()) this.progress(committed);
+    if (this.#oldest * 2 <= this.#pending.length) return;
+    this.#pending = this.#pending.slice(this.#oldest);
+    this.#oldest = 0;
   }
 
   #start(): void {

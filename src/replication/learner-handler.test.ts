@@ -19,6 +19,7 @@ function connected(unexpected: (message: string) => void) {
   });
   const test = new TestRoleWorld({ charts });
   const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.world, {
+    recordsMoves: true,
     configText: "",
     progress: { epochAnnounced: EPOCH, synchronizing: true, serving: false },
     introduced: (learner, introduction) => learner.admit(introduction),

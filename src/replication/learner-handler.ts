@@ -8,7 +8,13 @@ import {
 } from "../../spec/ensemble/learner-handler.machine.ts";
 import { type Epoch, epochOf, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../protocol/jute-reader.ts";
-import { LEARNER_PROTOCOL_VERSION, PacketType, packetName, type QuorumPacket } from "../protocol/quorum-packet.ts";
+import {
+  LEARNER_PROTOCOL_VERSION,
+  PacketType,
+  packetName,
+  type QuorumPacket,
+  RECORDS_MOVES,
+} from "../protocol/quorum-packet.ts";
 import { LearnerInfo } from "../protocol/records.ts";
 import type { RunningChart } from "../runtime/charts.ts";
 import type { HandlersOf, HotFunctions } from "../runtime/hot-handlers.ts";
@@ -26,6 +32,8 @@ export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" |
 export interface HandlersLeader {
   /** The server list for NEWLEADER. */
   readonly configText: string;
+  /** Whether the leader records moves of sessions as txns. */
+  readonly recordsMoves: boolean;
   /** The leader's present phase, for a learner that connects late. */
   readonly progress: Pick<LearnerHandlerInput, "epochAnnounced" | "synchronizing" | "serving">;
   /** The leader answers with `admit` or `refuse`, now or later. */
@@ -155,7 +163,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         else this.chart.send({ type: "REQUEST" });
         return;
       case PacketType.PING:
-        this.pingsAnswered++;
+        if (packet.zxid !== NO_ZXID) this.pingsAnswered++;
         if (hot.PING !== undefined) hot.PING(packet);
         else this.chart.send({ type: "PING" });
         return;
@@ -258,7 +266,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
             // A learner answers no ping before this point, so answers are counted from here.
             this.pingsSent = 0;
             this.pingsAnswered = 0;
-            return this.link.send(PacketType.UPTODATE, -1);
+            return this.link.send(PacketType.UPTODATE, -1, leader.recordsMoves ? RECORDS_MOVES : null);
         }
         return;
       case "link.close":

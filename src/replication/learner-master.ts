@@ -49,6 +49,7 @@ export abstract class LearnerMaster implements HandlersLeader {
   // --- what differs
 
   abstract get progress(): HandlersLeader["progress"];
+  abstract get recordsMoves(): boolean;
   abstract get hot(): HotFunctions<PeerFunctions>;
   abstract joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
   abstract epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;

@@ -7,8 +7,8 @@ import { type Epoch, formatZxid, makeZxid, type ServerId, type SessionId, type Z
 import { JuteReader } from "../protocol/jute-reader.ts";
 import { JuteWriter } from "../protocol/jute-writer.ts";
 import { OpCode } from "../protocol/opcodes.ts";
-import { PacketType, type QuorumPacket } from "../protocol/quorum-packet.ts";
-import type { Upstream, WriteRequest } from "../serving/upstream.ts";
+import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../protocol/quorum-packet.ts";
+import type { HeardSession, Upstream, WriteRequest } from "../serving/upstream.ts";
 import type { LoggedTxn } from "../storage/storage-facts.ts";
 import { type HotPacket, LeaderConnection } from "./leader-connection.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
@@ -39,8 +39,6 @@ export class LearnerRole implements Upstream {
   observers: ObserverMaster | null = null;
   /** The server list in the leader's NEWLEADER. */
   #listOfEpoch = "";
-  /** Timeouts of sessions that are being revalidated, in ms. */
-  readonly #revalidating = new Map<SessionId, number>();
 
   constructor(link: PacketLink, world: RoleWorld, chart: PeerChart) {
     this.world = world;
@@ -126,7 +124,6 @@ export class LearnerRole implements Upstream {
     this.broadcast = null;
     this.observers?.close();
     this.observers = null;
-    this.#revalidating.clear();
     return uncommitted;
   }
 
@@ -145,8 +142,10 @@ export class LearnerRole implements Upstream {
 
   submit(request: WriteRequest): void {
     if (this.observers?.hasMoved(request.sessionId) === true) return;
+    const { connection, world } = this;
+    const applied = connection.recordsMoves ? world.state.lastProcessed : -1;
     // Only createSession has no identities, because the client has not authenticated yet.
-    this.connection.request(request, request.op === OpCode.createSession ? null : request.authInfo);
+    connection.request(request, request.op === OpCode.createSession ? null : request.authInfo, applied);
   }
 
   sync(request: WriteRequest): void {
@@ -155,7 +154,6 @@ export class LearnerRole implements Upstream {
   }
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
-    this.#revalidating.set(sessionId, timeoutMs);
     this.observers?.resumes(sessionId);
     const writer = this.#writer;
     writer.int64(sessionId);
@@ -163,8 +161,24 @@ export class LearnerRole implements Upstream {
     this.connection.link.send(PacketType.REVALIDATE, -1, writer.take());
   }
 
-  /** Nothing to do: a learner reports active sessions in its answer to PING. */
+  /** Nothing to do: a learner reports active sessions with `renew`. */
   touch(): void {}
+
+  renew(sessions: readonly HeardSession[]): void {
+    const writer = this.#writer;
+    for (const { sessionId, timeoutMs } of sessions) {
+      writer.int64(sessionId);
+      writer.int(timeoutMs);
+    }
+    this.report(writer.take());
+    this.revalidate(RENEWAL, this.connection.recordsMoves ? ANY_ORDER : 0);
+  }
+
+  /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
+  report(touches: Buffer): void {
+    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES)
+      this.connection.link.send(PacketType.PING, -1, touches.subarray(at, at + MAX_REPORT_BYTES));
+  }
 
   protected hot(type: HotPacket, packet: QuorumPacket): void {
     const perform = this.chart.hot[type];
@@ -182,14 +196,7 @@ export class LearnerRole implements Upstream {
   }
 
   pinged(zxid: Zxid): void {
-    const writer = this.#writer;
-    const add = (id: SessionId, timeoutMs: number): void => {
-      writer.int64(id);
-      writer.int(timeoutMs);
-    };
-    this.world.clients.forEachTouched(add, TOUCHES_OF_PING);
-    this.observers?.takeTouched(add, TOUCHES_OF_PING);
-    this.connection.link.send(PacketType.PING, zxid, writer.take());
+    this.connection.link.send(PacketType.PING, zxid, NOTHING);
   }
 
   synced(): void {
@@ -202,10 +209,8 @@ export class LearnerRole implements Upstream {
     const sessionId = reader.int64() as SessionId;
     const valid = reader.bool();
     if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
-    const timeoutMs = this.#revalidating.get(sessionId);
-    if (timeoutMs === undefined) return;
-    this.#revalidating.delete(sessionId);
-    this.world.clients.revalidated(sessionId, valid, timeoutMs);
+    if (sessionId === RENEWAL) this.world.clients.renewed();
+    else this.world.clients.revalidated(sessionId, valid);
   }
 
   #newHistory(lastLogged: Zxid): LearnerHistory {
@@ -249,5 +254,5 @@ export class LearnerRole implements Upstream {
 }
 
 const NOTHING = Buffer.alloc(0);
-/** 768 KiB for this server's clients and as much for its observers'; an Apache leader accepts up to 2 MB by default. */
-const TOUCHES_OF_PING = 65_536;
+/** 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
+const MAX_REPORT_BYTES = 256 * 12;

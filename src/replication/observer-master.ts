@@ -4,7 +4,6 @@
  * leader. It exists while the follower serves.
  */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { JuteReader } from "../protocol/jute-reader.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { PacketType, type QuorumPacket } from "../protocol/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../protocol/txn.ts";
@@ -16,6 +15,8 @@ import type { PeerFunctions } from "./peer-handlers.ts";
 
 /** Session id, request number and type of a forwarded request. */
 const REQUEST_HEAD_BYTES = 16;
+/** Id and timeout of a session, in PING and REVALIDATE. */
+const SESSION_BYTES = 12;
 
 export class ObserverMaster extends LearnerMaster {
   readonly #follower: LearnerRole;
@@ -26,19 +27,17 @@ export class ObserverMaster extends LearnerMaster {
    * naming them.
    */
   #syncs: (LearnerHandler | null)[] = [];
-  /** Sessions that observers have asked the leader about, in order. */
-  #revalidating: { readonly sessionId: SessionId; readonly handler: LearnerHandler }[] = [];
+  /** Who has asked the leader about each session, in order; null: this server. */
+  readonly #revalidating = new Map<SessionId, (LearnerHandler | null)[]>();
   /**
    * The observer through which a client has resumed its session; null: this server itself. To the leader, they are all
-   * this server, so it cannot refuse late requests that the client sent through another one before.
+   * this server, so it cannot refuse late requests that the client sent through another one before, unless they name a zxid.
    */
   readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
-  /** Timeouts in ms of the observers' sessions that were active since the leader's last ping. */
-  #touched = new Map<SessionId, number>();
   /** The functions for the packets of observers. */
   readonly hot: HotFunctions<PeerFunctions> = {
     REQUEST: (handler, packet) => this.#request(handler, packet),
-    LEARNER_PING: (_, packet) => this.#pinged(packet),
+    LEARNER_PING: (handler, packet) => this.#pinged(handler, packet),
     LEARNER_REVALIDATE: (handler, packet) => this.#revalidate(handler, packet),
   };
 
@@ -60,6 +59,10 @@ export class ObserverMaster extends LearnerMaster {
 
   /** The epoch is established, so an observer need not wait for anything. */
   readonly progress = { epochAnnounced: this.chart.context.newEpoch, synchronizing: true, serving: true };
+
+  get recordsMoves(): boolean {
+    return this.#follower.connection.recordsMoves;
+  }
 
   override get configText(): string {
     return this.#follower.leadersText;
@@ -115,11 +118,11 @@ export class ObserverMaster extends LearnerMaster {
   /** @returns whether an observer had asked about the session that the leader has answered for */
   revalidated({ zxid, data }: QuorumPacket, sessionId: SessionId, valid: boolean): boolean {
     if (!valid) this.#resumedAt.delete(sessionId);
-    const asked = this.#revalidating[0];
-    if (asked === undefined || asked.sessionId !== sessionId) return false;
-    this.#revalidating.shift();
-    if (!asked.handler.chart.done) asked.handler.send(PacketType.REVALIDATE, zxid, data);
-    return true;
+    const askers = this.#revalidating.get(sessionId) ?? [];
+    const handler = askers.shift() ?? null;
+    if (askers.length === 0) this.#revalidating.delete(sessionId);
+    if (handler !== null && !handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, data);
+    return handler !== null;
   }
 
   // --- to the leader
@@ -129,9 +132,12 @@ export class ObserverMaster extends LearnerMaster {
     this.#syncs.push(null);
   }
 
-  /** A client resumes its session at this server. */
-  resumes(sessionId: SessionId): void {
-    this.#resumedAt.set(sessionId, null);
+  /** A client resumes its session at an observer, or at this server. */
+  resumes(sessionId: SessionId, at: LearnerHandler | null = null): void {
+    this.#resumedAt.set(sessionId, at);
+    const askers = this.#revalidating.get(sessionId);
+    if (askers === undefined) this.#revalidating.set(sessionId, [at]);
+    else askers.push(at);
   }
 
   /** Whether the session's client has moved on from this server to an observer. */
@@ -139,14 +145,7 @@ export class ObserverMaster extends LearnerMaster {
     return (this.#resumedAt.get(sessionId) ?? null) !== null;
   }
 
-  takeTouched(visit: (id: SessionId, timeoutMs: number) => void, most: number): void {
-    let count = 0;
-    for (const [id, timeoutMs] of this.#touched) {
-      if (++count > most) return;
-      this.#touched.delete(id);
-      visit(id, timeoutMs);
-    }
-  }
+  // The leader would drop this server for an invalid packet, so each is checked before it is passed on.
 
   #request(handler: LearnerHandler, { type, zxid, data, authinfo }: QuorumPacket): void {
     if (data === null || data.length < REQUEST_HEAD_BYTES)
@@ -154,21 +153,19 @@ export class ObserverMaster extends LearnerMaster {
     const resumedAt = this.#resumedAt.get(data.readBigInt64BE() as SessionId);
     if (data.readInt32BE(REQUEST_HEAD_BYTES - 4) === OpCode.sync) this.#syncs.push(handler);
     // Nobody waits for the answer: the client has left that observer.
-    else if (resumedAt !== undefined && resumedAt !== handler) return;
+    else if (zxid <= 0 && resumedAt !== undefined && resumedAt !== handler) return;
     this.#follower.connection.link.send(type, zxid, data, authinfo);
   }
 
-  #pinged({ data }: QuorumPacket): void {
+  #pinged(handler: LearnerHandler, { data }: QuorumPacket): void {
     if (data === null) return;
-    const reader = new JuteReader(data);
-    while (reader.remaining >= 12) this.#touched.set(reader.int64() as SessionId, reader.int());
+    if (data.length % SESSION_BYTES !== 0) return handler.refuse("an observer sent an incomplete PING");
+    this.#follower.report(data);
   }
 
   #revalidate(handler: LearnerHandler, { type, zxid, data }: QuorumPacket): void {
-    if (data === null) return;
-    const sessionId = new JuteReader(data).int64() as SessionId;
-    this.#revalidating.push({ sessionId, handler });
-    this.#resumedAt.set(sessionId, handler);
+    if (data?.length !== SESSION_BYTES) return handler.refuse("an observer sent a REVALIDATE of the wrong length");
+    this.resumes(data.readBigInt64BE() as SessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);
   }
 }

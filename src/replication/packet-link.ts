@@ -76,10 +76,10 @@ export class PacketLink {
   }
 
   /** Sends a client's write or sync to the leader. */
-  sendRequest(request: ForwardedRequest, authinfo: readonly Id[] | null): void {
-    if (this.traced !== null) this.traced.sent(packetName(PacketType.REQUEST), -1);
+  sendRequest(request: ForwardedRequest, authinfo: readonly Id[] | null, zxid = -1): void {
+    if (this.traced !== null) this.traced.sent(packetName(PacketType.REQUEST), zxid);
     if (this.#held === null) this.#makeRoom(request.body);
-    writeRequestPacket(this.#held ?? this.#out, request, authinfo);
+    writeRequestPacket(this.#held ?? this.#out, request, authinfo, zxid);
   }
 
   /** Sends a packet or bytes of a bulk transfer, before all held live packets. */

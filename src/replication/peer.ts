@@ -13,6 +13,11 @@ import type { RoleWorld } from "./role-world.ts";
 type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
+/**
+ * How long clients stay connected to a server without a leader. An election among servers that reach each other takes much
+ * less. An observer may then need another second to find a master.
+ */
+const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 const SERVING = ["leading.broadcast", "following.broadcast", "observing.broadcast"];
 
 export class Peer {
@@ -111,7 +116,7 @@ export class Peer {
 
   protected perform(effect: PeerEffect): void {
     const { world, roles } = this;
-    const { log, state, links, election, clients, membership, limits } = world;
+    const { log, state, links, election, clients, membership } = world;
     switch (effect.type) {
       case "storage.recover":
         state.committedLog.clear();
@@ -169,8 +174,9 @@ export class Peer {
         membership.established(effect.epoch);
         return roles.learner?.open();
       case "learner.close":
-        // A follower may always lag behind its leader by this time, so its clients stay connected.
-        clients.suspend((roles.learner?.connection.link.lastHeardMs ?? 0) + limits.syncLimitMs);
+        // If moves are not in the history, this server cannot know which of its clients have left for another server.
+        if (roles.learner?.connection.recordsMoves === true) this.#keepClients();
+        else clients.close();
         this.uncommitted = roles.learner?.close() ?? [];
         this.#committed = state.lastProcessed;
         return;
@@ -193,7 +199,7 @@ export class Peer {
         return roles.leader?.open(effect.epoch);
       case "broadcast.close":
         // Without a quorum, clients are disconnected, because other servers may have one.
-        if (effect.followed) clients.suspend(world.nowMs() + limits.syncLimitMs);
+        if (effect.followed) this.#keepClients();
         else clients.close();
         this.uncommitted = roles.leader?.close() ?? [];
         this.#committed = state.lastProcessed;
@@ -212,6 +218,11 @@ export class Peer {
   }
 
   // --- the end of a role
+
+  #keepClients(): void {
+    const { world } = this;
+    world.clients.suspend(world.nowMs() + KEEP_CLIENTS_MS[world.kind]);
+  }
 
   /** Memory and disk contain the same txns, so this server may take part in elections again. */
   #settleIfQuiet(): void {

@@ -3,10 +3,18 @@
  * zxids, and manages sessions and their expiry. (Zab's "primary"; PrepRequestProcessor, ProposalRequestProcessor,
  * SessionTrackerImpl.)
  */
-import { type Epoch, epochOf, formatSessionId, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  epochOf,
+  formatSessionId,
+  type ServerId,
+  type SessionId,
+  type Zxid,
+} from "../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../boundary/environment.ts";
 import { JuteWriter } from "../protocol/jute-writer.ts";
 import { OpCode } from "../protocol/opcodes.ts";
+import { MOVE_CXID } from "../protocol/session-move.ts";
 import type { ServerCounters } from "../runtime/counters.ts";
 import type { ClientService } from "../serving/client-service.ts";
 import { Prepare, type Reconfigure } from "../serving/prepare.ts";
@@ -41,6 +49,11 @@ const NO_BODY = Buffer.alloc(0);
 /** Used for requests that the ensemble itself creates. */
 const NO_SESSION = 0n as SessionId;
 
+/** The body of a request is valid only during the call. */
+function copyOf(request: WriteRequest): WriteRequest {
+  return { ...request, body: Buffer.from(request.body) };
+}
+
 export class Primary implements Upstream {
   readonly mode: "leader" | "standalone";
   readonly serverId: ServerId;
@@ -55,7 +68,7 @@ export class Primary implements Upstream {
   /** How many more nodes the present check of containers may remove. */
   #removalsLeft = 0;
   /** Requests that wait for the next leader, or for the end of a failed hand-over; null if there is no reason to wait. */
-  #held: WriteRequest[] | null;
+  #held: (() => void)[] | null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
 
@@ -89,7 +102,7 @@ export class Primary implements Upstream {
   }
 
   submit(request: WriteRequest): void {
-    if (this.#held !== null) return void this.#held.push({ ...request, body: Buffer.from(request.body) });
+    if (this.#held !== null) return void this.#held.push(this.submit.bind(this, copyOf(request)));
     if (this.broadcast.exhausted && !this.#startNextEpoch()) return;
     const { environment, counters } = this.#options;
     const zxid = this.broadcast.nextZxid();
@@ -106,6 +119,12 @@ export class Primary implements Upstream {
     if (body.type === OpCode.reconfig && this.#options.isRemoved()) this.hold();
   }
 
+  /** Submits a learner's request. `applied`: the last txn that the learner had applied when it sent it. */
+  submitAt(request: WriteRequest, applied: Zxid): void {
+    if (this.#held !== null) this.#held.push(this.submitAt.bind(this, copyOf(request), applied));
+    else this.submit({ ...request, owner: this.tracker.ownerAt(request.sessionId, request.owner, applied) });
+  }
+
   /**
    * Requests wait from now on. If this role ends before `resume`, their servers submit them to the next leader.
    */
@@ -117,9 +136,9 @@ export class Primary implements Upstream {
     if (this.#options.isRemoved()) return;
     const held = this.#held ?? [];
     this.#held = null;
-    for (const request of held) {
+    for (const submit of held) {
       const { exhausted } = this.broadcast;
-      this.submit(request);
+      submit();
       // Submitting this request has ended the role.
       if (exhausted && this.mode === "leader") return;
     }
@@ -151,13 +170,30 @@ export class Primary implements Upstream {
   }
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
-    const valid = this.revalidateFor(this.serverId, sessionId, timeoutMs);
-    this.#options.service.revalidated(sessionId, valid, timeoutMs);
+    const { service } = this.#options;
+    this.revalidateFor(this.serverId, sessionId, timeoutMs, (valid) => service.revalidated(sessionId, valid));
   }
 
-  /** A client reconnected through this server; from now on, writes of its session through other servers are refused. */
-  revalidateFor(owner: ServerId, sessionId: SessionId, timeoutMs: number): boolean {
-    return this.tracker.revalidate(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
+  /**
+   * A client reconnected through `owner`; from now on, writes of its session through other servers are refused. It is
+   * answered when the move is committed, so that every later leader's history has it. A refusal waits like a sync, because
+   * only a leader that still leads knows that a session has ended.
+   */
+  revalidateFor(owner: ServerId, sessionId: SessionId, timeoutMs: number, answer: (valid: boolean) => void): void {
+    if (this.#held !== null) return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+    const valid = this.tracker.revalidate(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
+    if (this.mode === "standalone") return answer(valid);
+    if (this.broadcast.exhausted) return this.#leadership.exhausted();
+    if (valid) {
+      this.submit({ sessionId, cxid: MOVE_CXID, op: OpCode.error, body: NO_BODY, authInfo: [], owner });
+      this.tracker.moved(sessionId, this.broadcast.lastProposed);
+    }
+    this.syncFor(() => answer(valid));
+  }
+
+  /** The tracker knows this server's clients from `touch`. */
+  renew(): void {
+    this.proof.confirm(this.broadcast.lastCommitted, () => this.#options.service.renewed());
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {

@@ -155,9 +155,8 @@ export interface RoleClients {
   /** Disconnects all clients. */
   close(): void;
   synced(): void;
-  revalidated(sessionId: SessionId, valid: boolean, timeoutMs: number): void;
-  /** Visits sessions that were active since the last call, at most `most` of them. */
-  forEachTouched(visit: (id: SessionId, timeoutMs: number) => void, most: number): void;
+  revalidated(sessionId: SessionId, valid: boolean): void;
+  renewed(): void;
   /** Creates the object that turns requests into txns and has them broadcast. */
   primary(broadcast: LeaderBroadcast, leadership: Leadership): Primary;
 }

@@ -22,6 +22,7 @@ import { type ChartSteps, ChartTrace } from "../runtime/trace.ts";
 import { TRACE_FORMAT, Tracer } from "../runtime/tracer.ts";
 import { Audit, type AuditEvent } from "../serving/audit.ts";
 import { ClientService, NEXT_TURN } from "../serving/client-service.ts";
+import { LEASE_CHECK } from "../serving/leases.ts";
 import type { ServerConfig } from "../settings/config.ts";
 import { Storage } from "../storage/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "../storage/storage-facts.ts";
@@ -263,6 +264,7 @@ export class Server implements OperatedServer {
     this.#tickedMs = null;
     this.#clock.at(atMs);
     this.member.tick();
+    this.service.tick();
     this.#clock.step();
   }
 
@@ -289,6 +291,7 @@ export class Server implements OperatedServer {
         effects.push({ type: "timer.set", id, delayMs: this.config.purgeIntervalHours * MS_PER_HOUR });
         return this.storage.purge();
       case NEXT_TURN:
+      case LEASE_CHECK:
         return;
       default:
         return this.member.fire(id);

@@ -52,6 +52,17 @@ export class ClientConnection {
   heardMs: number;
   /** Whether the client was active since the last report to the leader. */
   touched = false;
+  /** `heardMs` at the last report. */
+  reportedMs = 0;
+  /** Monotonic time in ms: the session does not expire until its timeout after this (leases.ts). */
+  leaseFromMs = 0;
+  /** Moves of its session that were applied since it asked for the session. One of them is its own. */
+  moves = 0;
+  /**
+   * Whether the requests that came with its ConnectRequest are being read, and its client may have left it for another
+   * connection before they arrived.
+   */
+  mayBeAbandoned = false;
   /** The SASL login in progress, or its end; null if none was started. */
   login: AuthExchange | null = null;
   /** A request that was read but must not be executed yet. */

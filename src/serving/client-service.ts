@@ -1,10 +1,10 @@
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 import { Authentication } from "../auth/authentication.ts";
 import type { Cryptography } from "../boundary/cryptography.ts";
-import type { Reporter } from "../boundary/environment.ts";
 import type { Effects, RemoteAddress, SocketId, TlsPeer } from "../boundary/io.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { OpCode } from "../protocol/opcodes.ts";
+import { isSessionMove } from "../protocol/session-move.ts";
 import type { Txn } from "../protocol/txn.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import { WatchTable } from "../tree/watch-table.ts";
@@ -13,20 +13,19 @@ import { BYTES_BETWEEN_LOOKS, ClientMemory } from "./client-memory.ts";
 import { awaitsFirstFrame, awaitsSession, isClosed, isDraining, isServed } from "./connection-table.ts";
 import { Connections } from "./connections.ts";
 import { WORK_OF_EVENT } from "./cost.ts";
+import { Leases } from "./leases.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import { Logins } from "./logins.ts";
 import { Notifications } from "./notifications.ts";
 import { ReadOnlyUpstream } from "./read-only-upstream.ts";
 import { Reads } from "./reads.ts";
 import { Requests } from "./requests.ts";
-import { maySubmitAgain } from "./resubmission.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import { MAX_FIRST_FRAME_BYTES, Openings } from "./session-opening.ts";
 import type { Upstream } from "./upstream.ts";
 
 export interface ClientServiceOptions extends ServingOptions {
   readonly cryptography: Cryptography;
-  readonly report: Reporter;
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
@@ -53,6 +52,7 @@ export class ClientService {
   readonly #notifications: Notifications;
   readonly #authentication: Authentication;
   readonly #connections: Connections;
+  readonly #leases: Leases;
   readonly #openings: Openings;
   readonly #requests: Requests;
   readonly #logins: Logins;
@@ -81,8 +81,6 @@ export class ClientService {
   #holdsOutput = false;
   /** Number of watch events up to the last txn. */
   #eventsBefore = 0;
-  #gathersTouches = false;
-  #touched: ClientConnection[] = [];
 
   constructor(options: ClientServiceOptions) {
     const { config, counters, database, report } = options;
@@ -111,7 +109,6 @@ export class ClientService {
       watchBytes: (connection) => this.watches.bytesOf(connection),
       disconnect: (connection, reason, bytes) => this.#connections.disconnect(connection, reason, bytes),
     });
-    this.#openings = new Openings(options, this.#connections);
     this.#logins = new Logins({
       authentication: this.#authentication,
       maxIdentities: config.maxIdentities,
@@ -123,6 +120,8 @@ export class ClientService {
       },
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
+    this.#leases = new Leases(options, this.#connections);
+    this.#openings = new Openings(options, this.#connections, this.#leases, this.#requests.orphans);
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
   }
@@ -202,7 +201,8 @@ export class ClientService {
     // No output may be sent to a client after an event for it was left out.
     this.#notifications.endTurn(this.#overflowed);
     if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
-    this.memory.traffic += this.#connections.flush(effects, this.#holdsOutput);
+    this.#leases.endTurn(nowMs, effects);
+    this.memory.traffic += this.#connections.flush(effects, this.#holds);
     if (this.memory.traffic >= BYTES_BETWEEN_LOOKS) this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
     this.#locals?.expire(nowMs);
@@ -218,6 +218,8 @@ export class ClientService {
   open(role: Upstream, epoch = 0, proposedUpTo: Zxid = ZERO_ZXID): void {
     // Its clients of the time as a follower are still connected.
     if (role.mode === "leader" && !this.#options.config.leaderServes) this.#dropAll();
+    // The leader of an epoch in between may have been Apache's, which does not record that sessions move.
+    if (epoch > (this.#epoch ?? epoch) + 1 && this.#connections.bySession.size > 0) this.#dropAll();
     this.#locals = this.#keptLocals ?? (role.mode === "read-only" ? this.#localSessions() : null);
     const upstream = this.#locals?.serve(role) ?? role;
     const newEpoch = epoch !== this.#epoch;
@@ -227,16 +229,14 @@ export class ClientService {
     this.#holdsOutput = false;
     this.#sessionsWaitMs = Number.POSITIVE_INFINITY;
     this.#newcomersWaitMs = Number.POSITIVE_INFINITY;
-    this.#openings.open(upstream, newEpoch);
+    this.#leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
-    this.#gathersTouches = upstream.mode === "follower" || upstream.mode === "observer";
-    // Reports sessions that were active since the last leader asked.
-    if (!this.#gathersTouches) this.forEachTouched((id, timeoutMs) => upstream.touch(id, timeoutMs));
+    this.#openings.open(upstream, newEpoch);
   }
 
   /**
-   * The role has ended, and another may soon start: established sessions remain connected. Reads continue, writes wait
-   * for `open`, at most until `untilMs` (monotonic).
+   * The role has ended, and another may soon start: established sessions remain connected. Reads continue while
+   * their leases last. Writes wait for `open`, at most until `untilMs` (monotonic).
    */
   suspend(untilMs: number, effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
@@ -244,6 +244,7 @@ export class ClientService {
     this.#sessionsWaitMs = untilMs;
     this.#newcomersWaitMs = nowMs + NEWCOMERS_WAIT_MS;
     this.#upstream = null;
+    this.#leases.serve(null);
     this.#openings.suspend(this.#newcomersWaitMs);
     this.#requests.suspend();
   }
@@ -256,9 +257,8 @@ export class ClientService {
 
   /** Whether the ensemble has answered every write and every request for a session that was sent to it. */
   get answered(): boolean {
-    const nowMs = this.#options.environment.monotonicMs();
     for (const connection of this.#connections.all.values())
-      if (awaitsSession[connection.state] || !maySubmitAgain(connection, false, nowMs)) return false;
+      if (awaitsSession[connection.state] || connection.queue.hasForwardedWrite) return false;
     return this.#requests.orphans.size === 0;
   }
 
@@ -272,6 +272,7 @@ export class ClientService {
           if (connection !== undefined) this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
         },
         unknown: (sessionId) => {
+          if (!this.#openings.isLastAnswer(sessionId)) return;
           const connection = bySession.get(sessionId);
           if (connection !== undefined) this.#connections.end(connection);
         },
@@ -292,7 +293,7 @@ export class ClientService {
   /** The role ends: every client connection is dropped, pending requests are forgotten. */
   close(effects: Effects): void {
     this.#notifications.endTurn(this.#overflowed);
-    this.#connections.flush(effects, this.#holdsOutput);
+    this.#connections.flush(effects, this.#holds);
     this.#upstream = null;
     this.#dropAll();
     this.#connections.handOver(effects);
@@ -301,6 +302,7 @@ export class ClientService {
   /** Called after `Database.apply`, in zxid order. `result` is used only during the call. */
   committed(txn: Txn, result: ApplyResult): void {
     if (this.#upstream === null) this.#holdsOutput = true;
+    if (isSessionMove(txn)) return this.#openings.moved(txn.sessionId, txn.zxid);
     const connection = this.#connections.bySession.get(txn.sessionId);
     const { watchesFired } = this.#options.counters;
     if (connection !== undefined) connection.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
@@ -312,16 +314,19 @@ export class ClientService {
     const { audit } = this.#options;
     if (audit !== null && txn.body.type === OpCode.closeSession)
       audit.sessionClosed(txn.sessionId, txn.body.paths ?? []);
-    if (txn.type === OpCode.closeSession && connection !== undefined) this.#sessionClosed(connection);
+    if (txn.type === OpCode.closeSession) this.#openings.sessionClosed(txn.sessionId);
+    if (connection === undefined) return;
+    if (txn.type === OpCode.closeSession) this.#sessionClosed(connection);
+    else if (awaitsSession[connection.state]) this.#openings.written(connection);
   }
 
   /** The answer to `Upstream.revalidate`. */
-  revalidated(sessionId: SessionId, valid: boolean, timeoutMs: number): void {
+  revalidated(sessionId: SessionId, valid: boolean): void {
+    if (!this.#openings.isLastAnswer(sessionId)) return;
     const connection = this.#connections.bySession.get(sessionId);
     // The client has disconnected, or the session was closed, in the meantime.
     if (connection === undefined || !awaitsSession[connection.state]) return;
     if (!valid) return this.#openings.refuse(connection);
-    connection.timeoutMs = timeoutMs;
     this.#options.counters.sessionsRevalidated++;
     this.#confirmed(connection);
   }
@@ -331,17 +336,14 @@ export class ClientService {
     this.#requests.synced();
   }
 
-  /**
-   * Sessions that were active since the last call, with their timeouts, for a learner's answer to PING. If there are
-   * more than `most`, the others are reported first by the next call.
-   */
-  forEachTouched(visit: (id: SessionId, timeoutMs: number) => void, most = Number.POSITIVE_INFINITY): void {
-    const touched = this.#touched;
-    this.#touched = touched.splice(most);
-    for (const connection of touched) {
-      connection.touched = false;
-      visit(connection.sessionId, connection.timeoutMs);
-    }
+  /** The answer to `Upstream.renew`. */
+  renewed(): void {
+    this.#leases.renewed();
+  }
+
+  /** Called every half tick. */
+  tick(): void {
+    this.#leases.tick();
   }
 
   // ---- for the operator
@@ -368,7 +370,7 @@ export class ClientService {
       tickTimeMs: config.tickTimeMs,
       upgrades: config.localSessionsUpgradingEnabled,
       isGlobal: (id) => database.sessions.has(id),
-      confirmed: (id, timeoutMs) => this.revalidated(id, true, timeoutMs),
+      confirmed: (id) => this.revalidated(id, true),
       closed: ({ sessionId, op }) => {
         const connection = bySession.get(sessionId);
         if (connection === undefined || !this.#requests.answerHere(connection, op, ErrorCode.OK)) return false;
@@ -394,7 +396,7 @@ export class ClientService {
     this.#connections.dropAll();
     // No client is connected, so there is no output to hold back.
     this.#holdsOutput = false;
-    this.#touched = [];
+    this.#leases.serve(null);
     this.#openings.close();
     this.#requests.close();
   }
@@ -405,7 +407,7 @@ export class ClientService {
   }
 
   #sessionCreated(connection: ClientConnection | undefined): void {
-    if (connection === undefined || !awaitsSession[connection.state]) return;
+    if (connection === undefined || !awaitsSession[connection.state] || !connection.createsSession) return;
     this.#options.counters.sessionsCreated++;
     this.#confirmed(connection);
   }
@@ -413,6 +415,8 @@ export class ClientService {
   #confirmed(connection: ClientConnection): void {
     this.#openings.confirm(connection);
     this.#logins.established(connection);
+    // The client could not ping while it waited, so its first lease may have run out.
+    if (connection.heardMs > connection.leaseFromMs || this.#holds(connection)) this.#heard(connection);
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     this.#requests.take(connection);
@@ -432,10 +436,11 @@ export class ClientService {
   #touch(connection: ClientConnection): void {
     // Local sessions are kept alive even if there is no leader.
     (this.#upstream ?? this.#locals)?.touch(connection.sessionId, connection.timeoutMs);
-    if (!this.#gathersTouches || connection.touched) return;
-    connection.touched = true;
-    this.#touched.push(connection);
+    this.#leases.heard(connection);
   }
+
+  readonly #holds = (connection: ClientConnection): boolean =>
+    this.#holdsOutput || this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

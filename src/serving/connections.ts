@@ -127,16 +127,18 @@ export class Connections {
   }
 
   /**
-   * Passes the turn's output to the sockets, then closes connections that were waiting for that. `heldBack`: keeps
-   * output for clients with a session until the next call without it. Returns the number of bytes that the sockets have
-   * not sent.
+   * Passes the turn's output to the sockets, then closes connections that were waiting for that. Output for a session
+   * stays here as long as `holds` says so. Returns the number of bytes that the sockets have not sent.
    */
-  flush(effects: Effects, heldBack = false): number {
+  flush(effects: Effects, holds: (connection: ClientConnection) => boolean): number {
     let unread = 0;
     const written = this.#written.concat(this.outbox.dirty.splice(0));
-    this.#written = heldBack ? written.filter(({ sessionId }) => sessionId !== NO_SESSION) : [];
+    this.#written = [];
     for (const connection of written) {
-      if (heldBack && connection.sessionId !== NO_SESSION) continue;
+      if (connection.sessionId !== NO_SESSION && holds(connection)) {
+        this.#written.push(connection);
+        continue;
+      }
       connection.flush(effects);
       unread += connection.unsent;
       if (isDraining[connection.state]) this.step(connection, "FLUSHED");

@@ -2,7 +2,7 @@ import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../protocol/jute-reader.ts";
 import type { JuteWriter } from "../protocol/jute-writer.ts";
 import { ConnectRequest, ConnectResponse, type RecordOf } from "../protocol/records.ts";
-import { isSessionPassword, PASSWORD_LENGTH, sessionPassword } from "../protocol/session-password.ts";
+import { PASSWORD_LENGTH } from "../protocol/session-password.ts";
 
 const NO_SESSION = 0n as SessionId;
 const NO_PASSWORD = Buffer.alloc(PASSWORD_LENGTH);
@@ -17,14 +17,14 @@ export type ReadOnlyByte = boolean | null;
 export type HandshakeDecision =
   /** Close without an answer. */
   | { readonly verdict: "drop"; readonly reason: string }
-  /** Answer that there is no such session, then close. */
-  | { readonly verdict: "refuse"; readonly readOnly: ReadOnlyByte }
   | { readonly verdict: "create"; readonly readOnly: ReadOnlyByte; readonly timeoutMs: number }
   | {
       readonly verdict: "reattach";
       readonly readOnly: ReadOnlyByte;
       readonly timeoutMs: number;
       readonly sessionId: SessionId;
+      readonly passwd: Buffer | null;
+      readonly lastZxidSeen: number;
     };
 
 export interface GreetingLimits {
@@ -32,10 +32,6 @@ export interface GreetingLimits {
   readonly maxSessionTimeoutMs: number;
 }
 
-/**
- * The password is checked before anything else happens to the session. (Java first closes the session's other
- * connection, so that a wrong password disconnects the real owner.)
- */
 export function judgeConnectRequest(
   bytes: Buffer,
   start: number,
@@ -57,18 +53,17 @@ export function judgeConnectRequest(
   }
   const timeoutMs = Math.max(limits.minSessionTimeoutMs, Math.min(limits.maxSessionTimeoutMs, timeOut));
   if (sessionId === 0n) return { verdict: "create", readOnly, timeoutMs };
-  if (!isSessionPassword(sessionId, passwd)) return { verdict: "refuse", readOnly };
-  return { verdict: "reattach", readOnly, timeoutMs, sessionId };
+  return { verdict: "reattach", readOnly, timeoutMs, sessionId, passwd, lastZxidSeen };
 }
 
 /** Writes the frame that contains a client's session. */
 export function writeConnectResponse(
   writer: JuteWriter,
   sessionId: SessionId,
+  passwd: Buffer | null,
   timeoutMs: number,
   readOnly: ReadOnlyByte,
 ): void {
-  const passwd = sessionPassword(sessionId);
   writeResponse(writer, { protocolVersion: 0, timeOut: timeoutMs, sessionId, passwd, readOnly });
 }
 

@@ -4,7 +4,7 @@ import { JuteError, JuteReader } from "../protocol/jute-reader.ts";
 import { readMultiRequest } from "../protocol/multi.ts";
 import { CreateFlags, OpCode } from "../protocol/opcodes.ts";
 import { SessionTracker } from "../session/session-tracker.ts";
-import type { Upstream, WriteRequest } from "./upstream.ts";
+import type { HeardSession, Upstream, WriteRequest } from "./upstream.ts";
 
 export interface LocalSessionsOptions {
   readonly environment: Environment;
@@ -14,7 +14,7 @@ export interface LocalSessionsOptions {
   /** Whether the session exists in this server's tree, so that the whole ensemble knows it. */
   readonly isGlobal: (id: SessionId) => boolean;
   /** The session is established: it was created, or its client reconnected. */
-  readonly confirmed: (id: SessionId, timeoutMs: number) => void;
+  readonly confirmed: (id: SessionId) => void;
   /** Answers the client's closeSession; returns false if earlier requests of the session must be answered first. */
   readonly closed: (request: WriteRequest) => boolean;
   /** The session has expired. */
@@ -77,13 +77,17 @@ export class LocalSessions implements Upstream {
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const nowMs = this.#options.environment.monotonicMs();
     if (this.#tracker.isLocal(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs))
-      this.#options.confirmed(sessionId, timeoutMs);
+      this.#options.confirmed(sessionId);
     else this.#role.revalidate(sessionId, timeoutMs);
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {
     if (!this.#tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs()))
       this.#role.touch(sessionId, timeoutMs);
+  }
+
+  renew(sessions: readonly HeardSession[]): void {
+    this.#role.renew(sessions);
   }
 
   /** A createSession or closeSession of this session was applied, so the ensemble knows it. */
@@ -102,7 +106,7 @@ export class LocalSessions implements Upstream {
     const timeoutMs = body.readInt32BE(0);
     this.#tracker.create(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
     this.#tracker.keepLocal(sessionId);
-    this.#options.confirmed(sessionId, timeoutMs);
+    this.#options.confirmed(sessionId);
   }
 
   /** Submitted before the request that needs it, so that the order is preserved. */

@@ -223,13 +223,13 @@ test("the parent of an ephemeral node can be deleted directly after the closeSes
   expect(other.replies()).toMatchObject([{ err: ErrorCode.OK }]);
 });
 
-test("only the owner of a session can write for it; closeSession is accepted from any server", () => {
+test("only the owner of a session can write for it, or close it", () => {
   const { server, client } = stage();
   const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: 9 as ServerId };
   server.submit({ ...from, op: OpCode.create, body: recordOf(op.create("/x")) });
   expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
   server.submit({ ...from, cxid: 0, op: OpCode.closeSession, body: Buffer.alloc(0) });
-  expect(bodyOf(server.entries.at(-1)).type).toBe(OpCode.closeSession);
+  expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
 });
 
 // go-zookeeper asks for containers by the opcode of plain nodes.

@@ -15,6 +15,7 @@ import {
   SetACLRequest,
   SetDataRequest,
 } from "../protocol/records.ts";
+import { MOVE_CXID } from "../protocol/session-move.ts";
 import { encodeTxn, makeTxn, type SubTxn, type Txn, type TxnBody, takeDataFrom } from "../protocol/txn.ts";
 import type { SessionTracker } from "../session/session-tracker.ts";
 import { CONFIG_PATH, type Database } from "../tree/database.ts";
@@ -161,6 +162,9 @@ export class Prepare {
       }
       case OpCode.closeSession:
         return this.#closeSession(request, zxid);
+      // The leader's own txns that change nothing.
+      case OpCode.error:
+        return request.cxid === MOVE_CXID ? ErrorCode.SESSIONMOVED : ErrorCode.UNIMPLEMENTED;
       case OpCode.deleteContainer:
         return this.#change.deleteContainer(this.#reader.ustring() ?? "", zxid);
       case OpCode.reconfig:
@@ -273,9 +277,9 @@ export class Prepare {
     return { type: OpCode.multi, txns };
   }
 
-  /** Owner and state of the session are not checked, because expiry is requested by the leader itself. */
-  #closeSession(request: WriteRequest, zxid: Zxid): TxnBody {
-    const { sessionId } = request;
+  /** A session that has expired has no owner any more, so the leader itself can close it. */
+  #closeSession({ sessionId, owner }: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
+    if (this.#tracker.check(sessionId, owner) === ErrorCode.SESSIONMOVED) return ErrorCode.SESSIONMOVED;
     const { nodes, pending } = this.#change.endSession(sessionId, zxid);
     this.#tracker.setClosing(sessionId);
     if (this.#localSessions) this.#remember(sessionId);

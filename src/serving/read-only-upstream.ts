@@ -38,4 +38,6 @@ export class ReadOnlyUpstream implements Upstream {
   }
 
   touch(): void {}
+
+  renew(): void {}
 }

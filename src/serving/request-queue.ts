@@ -1,5 +1,6 @@
 import type { Id } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { OpCode } from "../protocol/opcodes.ts";
 import type { AskedWrite } from "./audit.ts";
 import { COSTLY_WORK } from "./cost.ts";
 
@@ -148,6 +149,13 @@ export class RequestQueue {
     this.length--;
     this.charge -= head.charge;
     this.work -= head.work;
+  }
+
+  /** Whether a leader may have one of these writes. */
+  get hasForwardedWrite(): boolean {
+    for (let request = this.head; request !== null; request = request.next)
+      if (request.forwarded && request.op !== OpCode.sync) return true;
+    return false;
   }
 
   /** All requests, oldest first. */

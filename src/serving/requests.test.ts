@@ -6,6 +6,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { JuteReader } from "../protocol/jute-reader.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { GetDataResponse } from "../protocol/records.ts";
+import type { Upstream } from "./upstream.ts";
 
 /** A server that commits only on request, and a client of it. */
 function pair(): { server: StandaloneServer; client: RawClient } {
@@ -263,7 +264,12 @@ test("a learner reports each active session to its leader once", () => {
   server.service.open(server);
   const touched = (): bigint[] => {
     const ids: bigint[] = [];
-    server.service.forEachTouched((id) => ids.push(id));
+    (server as Upstream).renew = (sessions) => {
+      ids.push(...sessions.map(({ sessionId }) => sessionId));
+      server.service.renewed();
+    };
+    server.service.tick();
+    server.endTurn();
     return ids;
   };
   client.ask(...op.ping);

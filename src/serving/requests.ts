@@ -18,7 +18,6 @@ import { beginReply, endReply } from "./reply.ts";
 import { isThrottlable, kindOf, mayBeCostly, RequestKind } from "./request-kinds.ts";
 import { HIGH_WATER_BYTES, overflows, RequestLimits } from "./request-limits.ts";
 import { isCostly, isRunnable, KeptBytes, PendingRequest } from "./request-queue.ts";
-import { maySubmitAgain } from "./resubmission.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import { saysSessionMoved, writeTxnReply } from "./txn-reply.ts";
 import type { Upstream } from "./upstream.ts";
@@ -129,7 +128,10 @@ export class Requests {
           const refusal = this.#limits.refuses(connection, whole ? decoder.end - decoder.start : decoder.awaited);
           if (refusal !== null) return this.#connections.drop(connection, refusal);
         }
-        if (!whole) break;
+        if (!whole) {
+          connection.mayBeAbandoned &&= decoder.pending > 0 || decoder.awaited > 0;
+          break;
+        }
         this.#options.counters.packetsReceived++;
         connection.counters.received++;
         const length = decoder.end - decoder.start;
@@ -267,13 +269,19 @@ export class Requests {
     else this.#request(connection, bytes, start, end);
   }
 
-  /** Refuses a request that has waited too long. Earlier requests are answered first. */
-  #refuse(connection: ClientConnection, xid: number, op: number): void {
-    this.#options.counters.throttledOps++;
+  /** Refuses a request, by default because it has waited too long. Earlier requests are answered first. */
+  #refuse(connection: ClientConnection, xid: number, op: number, code: number = ErrorCode.THROTTLEDOP): void {
+    if (code === ErrorCode.THROTTLEDOP) this.#options.counters.throttledOps++;
     const request = new PendingRequest(xid, op, this.nowMs, NOTHING, 0, 0, 0);
-    request.refusal = ErrorCode.THROTTLEDOP;
+    request.refusal = code;
     this.#push(connection, request);
     this.#advance(connection);
+  }
+
+  /** A client that is still there learns the present zxid from the answer, so its next connection is not in doubt. */
+  #refuseAbandoned(connection: ClientConnection, xid: number, op: number): void {
+    this.#connections.step(connection, "LAST_REQUEST");
+    this.#refuse(connection, xid, op, ErrorCode.CONNECTIONLOSS);
   }
 
   /**
@@ -328,6 +336,7 @@ export class Requests {
   // ---- requests that wait
 
   #write(connection: ClientConnection, xid: number, op: number, bytes: Buffer, start: number, end: number): void {
+    if (connection.mayBeAbandoned) return this.#refuseAbandoned(connection, xid, op);
     const own = workOfWrite(op, bytes, start, end, connection.identityBytes);
     const mustWait = own >= COSTLY_WORK && mayBeCostly(op) && !this.#turn.takes(own, true);
     const work = own + connection.workOfEvents + workOfIdentities(connection);
@@ -383,6 +392,7 @@ export class Requests {
       this.#shift(connection);
       if (head.refusal !== ErrorCode.OK) {
         this.#answerCode(connection, head, head.refusal, this.#options.database.lastProcessedZxid);
+        if (head.refusal === ErrorCode.CONNECTIONLOSS) return this.#connections.end(connection);
         continue;
       }
       if (kindOf(head.op) === RequestKind.unknown) {
@@ -429,9 +439,12 @@ export class Requests {
     upstream.sync(ask);
   }
 
-  /** In the order of the session. */
+  /**
+   * The history of a new epoch is complete and applied here, so a write that it has not answered was not executed and
+   * never will be. In the same epoch, the leader may still have it.
+   */
   #submitAgain(connection: ClientConnection, newEpoch: boolean): void {
-    if (!maySubmitAgain(connection, newEpoch, this.nowMs)) return this.#connections.end(connection);
+    if (!newEpoch && connection.queue.hasForwardedWrite) return this.#connections.end(connection);
     // A request that is refused at once leaves the queue.
     for (const request of connection.queue.requests())
       if (request.submitted && !request.completed)

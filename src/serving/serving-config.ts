@@ -14,6 +14,8 @@ export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings
    */
   readonly localSessionsEnabled: boolean;
   readonly localSessionsUpgradingEnabled: boolean;
+  /** What the passwords of new sessions depend on besides their ids; null: nothing, as in Apache ZooKeeper. */
+  readonly sessionSecret: string | null;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   /** Largest frame that a client may send. */

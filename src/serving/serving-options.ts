@@ -1,4 +1,4 @@
-import type { Environment } from "../boundary/environment.ts";
+import type { Environment, Reporter } from "../boundary/environment.ts";
 import type { ServerCounters } from "../runtime/counters.ts";
 import type { Database } from "../tree/database.ts";
 import type { Audit } from "./audit.ts";
@@ -8,6 +8,7 @@ import type { ServingConfig } from "./serving-config.ts";
 export interface ServingOptions {
   readonly database: Database;
   readonly environment: Environment;
+  readonly report: Reporter;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
   /** null if the audit log is disabled. */

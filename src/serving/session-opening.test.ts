@@ -4,6 +4,7 @@ import { frame, StandaloneServer } from "../../model-tests/support/standalone-se
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { sessionPassword } from "../protocol/session-password.ts";
+import { decodeTxn } from "../protocol/txn.ts";
 
 const ZEROS = Buffer.alloc(16);
 
@@ -123,6 +124,34 @@ test("a wrong password is refused, and the session's owner is not affected", () 
   expect(owner.one(...ping).err).toBe(ErrorCode.OK);
 });
 
+const SECRET = "correct horse battery staple";
+
+test("with a secret, only the password that the client got continues its session", () => {
+  const server = new StandaloneServer({ sessionSecret: SECRET });
+  const owner = server.accept();
+  const { sessionId, passwd } = owner.connect()!;
+  const elsewhere = new StandaloneServer({ sessionSecret: `another ${SECRET}` }).accept().connect()!;
+  expect(elsewhere.sessionId).toBe(sessionId);
+  const guesses = [sessionPassword(sessionId), server.accept().connect()!.passwd, elsewhere.passwd, null];
+  for (const guess of [...guesses, passwd!.subarray(0, 15), Buffer.concat([passwd!, ZEROS])])
+    expect(server.accept().connect({ sessionId, passwd: guess })?.timeOut).toBe(0);
+  expect(owner.closed).toBe(false);
+  expect(server.accept().connect({ sessionId, passwd })).toMatchObject({ sessionId, passwd });
+});
+
+test("while servers are restarted with a secret, no client is told that its session has expired", () => {
+  const [without, within] = [null, SECRET].map((sessionSecret) => new StandaloneServer({ sessionSecret }));
+  const { sessionId: older } = without!.connect();
+  const { sessionId: newer, passwd } = within!.accept().connect()!;
+  within!.tracker.create(older, 10_000, within!.serverId, within!.time.ms);
+  without!.apply({ ...decodeTxn(within!.entries[0]!), zxid: 2 as Zxid });
+  expect(within!.accept().connect({ sessionId: older })?.sessionId).toBe(older);
+  for (const tried of [passwd, sessionPassword(newer)]) {
+    const client = without!.accept();
+    expect([client.connect({ sessionId: newer, passwd: tried }), client.closed]).toEqual([null, true]);
+  }
+});
+
 test("a null or empty password is wrong", () => {
   const server = new StandaloneServer();
   const owner = server.connect();
@@ -190,7 +219,7 @@ test("a session that is closed while it is being confirmed is refused", () => {
   server.pass(100_000);
   expect(again.frames()).toHaveLength(1);
   expect(again.closed).toBe(true);
-  server.service.revalidated(first.sessionId, true, 4000);
+  server.service.revalidated(first.sessionId, true);
   server.endTurn();
   expect(again.received).toEqual([]);
 });

@@ -1,25 +1,28 @@
-import type { SessionId } from "../../spec/vocabulary.ts";
+import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
+import { type Cryptography, isSameSecret } from "../boundary/cryptography.ts";
 import { JuteError } from "../protocol/jute-reader.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { SessionIds } from "../session/session-ids.ts";
+import { SessionPasswords } from "../session/session-passwords.ts";
 import type { ClientConnection } from "./client-connection.ts";
-import { awaitsFirstFrame, awaitsSession, isServed } from "./connection-table.ts";
+import { awaitsFirstFrame, awaitsSession } from "./connection-table.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
 import type { Connections } from "./connections.ts";
 import { judgeConnectRequest, type ReadOnlyByte, writeConnectResponse, writeSessionRefusal } from "./handshake.ts";
+import type { Leases } from "./leases.ts";
+import type { Orphans } from "./orphaned-writes.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { WordAnswers } from "./word-answers.ts";
 
 /** A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use much memory. */
 export const MAX_FIRST_FRAME_BYTES = 1024;
-/** Part of the session timeout for which clients wait for an answer before they try another server. */
-const CLIENT_WAITS = 2 / 3;
 const TELNET_INTERRUPT = 0xfff4fffd;
 /** The type of a TLS record with a ClientHello, and the first byte of its version. */
 const TLS_HANDSHAKE = 0x1603;
 
 export interface OpeningsOptions extends ServingOptions {
+  readonly cryptography: Cryptography;
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
@@ -29,12 +32,22 @@ export class Openings {
   readonly #options: OpeningsOptions;
   readonly #connections: Connections;
   readonly #throttle: ConnectionThrottle;
+  readonly #passwords: SessionPasswords;
+  readonly #leases: Leases;
+  readonly #orphans: Orphans;
+  /** The last move of each open session that this process has applied. */
+  readonly #movedAt = new Map<SessionId, Zxid>();
+  /** Number of unanswered calls of `Upstream.revalidate` for each session. */
+  readonly #asked = new Map<SessionId, number>();
   #upstream: Upstream | null = null;
   #sessionIds: SessionIds | null = null;
   /** Monotonic time in ms until which new clients may wait for a leader. */
   #waitUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: OpeningsOptions, connections: Connections) {
+  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: Orphans) {
+    this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
+    this.#leases = leases;
+    this.#orphans = orphans;
     this.#options = options;
     this.#connections = connections;
     this.words = new WordAnswers(connections);
@@ -44,11 +57,12 @@ export class Openings {
   /** `newEpoch`: whether this leader differs from the one that may have received requests for sessions. */
   open(upstream: Upstream, newEpoch: boolean): void {
     this.#upstream = upstream;
-    this.#sessionIds ??= new SessionIds(upstream.serverId, this.#options.environment);
+    this.#asked.clear();
+    const { environment, config } = this.#options;
+    this.#sessionIds ??= new SessionIds(upstream.serverId, environment, config.sessionSecret !== null);
     for (const connection of this.#connections.all.values()) {
       if (awaitsSession[connection.state]) this.#askAgain(connection, upstream, newEpoch);
       else if (awaitsFirstFrame[connection.state] && connection.greeted) this.takeFirstFrame(connection);
-      else if (!newEpoch && isServed[connection.state]) this.#claim(connection, upstream);
     }
   }
 
@@ -117,16 +131,51 @@ export class Openings {
       counters.connectionsDropped++;
       return this.#connections.drop(connection, "too many new connections at a time (connection_throttle_tokens)");
     }
-    if (greeting.verdict === "refuse") return this.refuse(connection);
     connection.timeoutMs = greeting.timeoutMs;
-    if (greeting.verdict === "create") this.#create(connection, upstream);
-    else this.#reattach(connection, upstream, greeting.sessionId);
+    if (greeting.verdict === "create") return this.#create(connection, upstream);
+    // Apache first closes the session's other connection, so that a wrong password disconnects the real owner.
+    const { sessionId, passwd, lastZxidSeen } = greeting;
+    const right = this.#passwords.of(sessionId);
+    if (right === null && database.sessions.has(sessionId))
+      this.#connections.drop(connection, "its session needs a zoetrope.sessionSecretFile, and this server has none");
+    else if (right === null || passwd === null || !isSameSecret(right, passwd)) this.refuse(connection);
+    else this.#reattach(connection, upstream, sessionId, lastZxidSeen);
+  }
+
+  /** Counts an answer to `Upstream.revalidate`. Returns false if it is for an earlier connection of the session. */
+  isLastAnswer(sessionId: SessionId): boolean {
+    const asked = this.#asked.get(sessionId) ?? 1;
+    if (asked > 1) this.#asked.set(sessionId, asked - 1);
+    else this.#asked.delete(sessionId);
+    return asked === 1;
+  }
+
+  /**
+   * A txn says that the session has a new connection, so any other one ends. The move of a waiting connection precedes its
+   * confirmation. If there are two moves, nobody knows which connection the client has opened last.
+   */
+  moved(sessionId: SessionId, zxid: Zxid): void {
+    this.#movedAt.set(sessionId, zxid);
+    const connection = this.#connections.bySession.get(sessionId);
+    if (connection === undefined) return;
+    if (!awaitsSession[connection.state] || ++connection.moves > 1) this.#connections.end(connection);
+  }
+
+  sessionClosed(sessionId: SessionId): void {
+    this.#movedAt.delete(sessionId);
+  }
+
+  /** A write of this session was applied, for which its new connection may have waited. */
+  written(connection: ClientConnection): void {
+    if (this.#upstream !== null && !connection.createsSession && !this.#asked.has(connection.sessionId))
+      this.#revalidate(connection, this.#upstream);
   }
 
   /** The ensemble has confirmed the session, so its client gets an answer. */
   confirm(connection: ClientConnection): void {
     const { sessionId, timeoutMs } = connection;
-    writeConnectResponse(connection.output(), sessionId, timeoutMs, this.#readOnlyByte(connection));
+    const password = this.#passwords.of(sessionId);
+    writeConnectResponse(connection.output(), sessionId, password, timeoutMs, this.#readOnlyByte(connection));
     this.#countSent(connection);
     this.#connections.step(connection, "SESSION_CONFIRMED");
   }
@@ -147,21 +196,21 @@ export class Openings {
 
   /** Requests to the last leader were not executed if there is a new epoch. In the same epoch, this is unknown. */
   #askAgain(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
-    if (!connection.createsSession) upstream.revalidate(connection.sessionId, connection.timeoutMs);
+    if (!connection.createsSession) this.#revalidate(connection, upstream);
     else if (newEpoch) this.#askFor(connection, upstream);
     else this.#connections.end(connection);
   }
 
   /**
-   * A leader refuses writes that do not come through the session's owner. For it, that is the server to which the last
-   * connection led: an observer may have changed its follower since. A client that has not been heard for a while may be
-   * connected to another server by now, and must not lose its session there.
+   * No write of an earlier connection may take effect after the answer. In an ensemble, the move comes after them. Local
+   * sessions and those of a standalone server have no moves, so they wait here.
    */
-  #claim(connection: ClientConnection, upstream: Upstream): void {
-    const { sessionId, timeoutMs, heardMs } = connection;
-    const silentMs = this.#options.environment.monotonicMs() - heardMs;
-    if (silentMs < timeoutMs * CLIENT_WAITS) upstream.revalidate(sessionId, timeoutMs);
-    else this.#connections.end(connection);
+  #revalidate({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
+    const { config, database } = this.#options;
+    const isLocal = config.localSessionsEnabled && !database.sessions.has(sessionId);
+    if ((isLocal || upstream.mode === "standalone") && this.#orphans.has(sessionId)) return;
+    this.#asked.set(sessionId, (this.#asked.get(sessionId) ?? 0) + 1);
+    upstream.revalidate(sessionId, timeoutMs);
   }
 
   #askFor({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
@@ -170,16 +219,26 @@ export class Openings {
     upstream.submit({ sessionId, cxid: 0, op: OpCode.createSession, body, authInfo: [], owner: upstream.serverId });
   }
 
-  #reattach(connection: ClientConnection, upstream: Upstream, sessionId: SessionId): void {
+  #reattach(connection: ClientConnection, upstream: Upstream, sessionId: SessionId, lastZxidSeen: number): void {
+    // The next leader will know only the timeout with which the session was created.
+    const createdWithMs = upstream.mode === "standalone" ? undefined : this.#options.database.sessions.get(sessionId);
+    connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
+    if (!this.#leases.admits(connection))
+      return this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
     // A session has only one connection: the latest one of its client.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
+    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests right behind it.
+    connection.mayBeAbandoned =
+      lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen) || connection.socket < (previous?.socket ?? 0);
     this.#attach(connection, sessionId);
-    upstream.revalidate(sessionId, connection.timeoutMs);
+    this.#revalidate(connection, upstream);
   }
 
   #attach(connection: ClientConnection, sessionId: SessionId): void {
     connection.sessionId = sessionId;
+    // The leader starts the session's timeout when it gets the request that follows.
+    connection.leaseFromMs = this.#options.environment.monotonicMs();
     connection.decoder.limit = this.#options.config.juteMaxBuffer;
     this.#connections.bySession.set(sessionId, connection);
     this.#connections.step(connection, "SESSION_REQUESTED");

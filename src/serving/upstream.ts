@@ -19,6 +19,11 @@ export interface WriteRequest {
   readonly owner: ServerId;
 }
 
+export interface HeardSession {
+  readonly sessionId: SessionId;
+  readonly timeoutMs: number;
+}
+
 export interface Upstream {
   readonly serverId: ServerId;
   readonly mode: "standalone" | "leader" | "follower" | "observer" | "read-only";
@@ -26,8 +31,13 @@ export interface Upstream {
   submit(request: WriteRequest): void;
   /** Answered by `ClientService.synced`, in the order of the calls. */
   sync(request: WriteRequest): void;
-  /** Answered by `ClientService.revalidated`, possibly at once (a leader knows its sessions). */
+  /** Answered by `ClientService.revalidated`, in the order of the calls, possibly at once. */
   revalidate(sessionId: SessionId, timeoutMs: number): void;
   /** The client was active; called at most once per chunk of bytes. */
   touch(sessionId: SessionId, timeoutMs: number): void;
+  /**
+   * These sessions were touched since the last call. Answered by `ClientService.renewed` when the leader knows so, and
+   * has heard from a quorum since.
+   */
+  renew(sessions: readonly HeardSession[]): void;
 }

@@ -20,7 +20,7 @@ function answering() {
   const turn = (): string[] => {
     const effects: Effects = [];
     const again = words.endTurn(0, effects) ? ["again"] : [];
-    connections.flush(effects);
+    connections.flush(effects, () => false);
     connections.handOver(effects);
     return [...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`), ...again];
   };

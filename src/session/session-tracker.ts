@@ -4,7 +4,7 @@ import {
   type SessionHot,
   sessionMachine,
 } from "../../spec/session/session.machine.ts";
-import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
+import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import type { Txn } from "../protocol/txn.ts";
@@ -27,6 +27,8 @@ class TrackedSession implements Expiring {
   state: number;
   timeoutMs: number;
   owner: number;
+  /** Zxid of its last move in this epoch; 0 if there was none. */
+  movedAt = 0;
   deadlineMs = 0;
   bucketMs = -1;
   slot = -1;
@@ -49,7 +51,8 @@ interface SessionFunctions {
 const handlers: HandlersOf<SessionHot, SessionFunctions> = {
   "session.touch": (session, queue, timeoutMs, nowMs) => {
     session.timeoutMs = timeoutMs;
-    queue.touch(session, timeoutMs, nowMs);
+    // A late report about an earlier connection may name a shorter timeout than the one that the client relies on.
+    if (nowMs + timeoutMs >= session.deadlineMs) queue.touch(session, timeoutMs, nowMs);
   },
   "session.write": (session, owner) => {
     if (session.owner === NOBODY) session.owner = owner;
@@ -173,9 +176,29 @@ export class SessionTracker {
     if (!this.touch(id, timeoutMs, nowMs)) return false;
     const session = this.#sessions.get(id);
     assert(session !== undefined, "What was touched is there.");
+    this.#queue.touch(session, timeoutMs, nowMs);
     this.#step(session, session.owner === owner || session.owner === NOBODY ? "REATTACHED" : "MOVED");
     session.owner = owner;
     return true;
+  }
+
+  /** The txn with this zxid records the last `revalidate`. */
+  moved(id: SessionId, zxid: Zxid): void {
+    const session = this.#sessions.get(id);
+    if (session !== undefined) session.movedAt = zxid;
+  }
+
+  /**
+   * The owner with which to check a request that came through `sender`. The sender alone says too little: an observer can
+   * change its master, and shares it with others. But if the request's server had `applied` the session's last move, it had
+   * closed all older connections.
+   */
+  ownerAt(id: SessionId, sender: ServerId, applied: Zxid): ServerId {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return sender;
+    if (applied < session.movedAt) return NOBODY as ServerId;
+    session.owner = sender;
+    return sender;
   }
 
   /** Called when a closeSession is prepared. */

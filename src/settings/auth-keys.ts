@@ -30,6 +30,8 @@ export interface AuthSettings {
   readonly saslServerSection: string;
   /** File with a line `user=password` for each client user, instead of a JAAS file. */
   readonly saslUsersFile: string | null;
+  /** File with the secret from which the passwords of sessions are derived. */
+  readonly sessionSecretFile: string | null;
   /** SASL users that bypass all ACLs. */
   readonly saslSuperUsers: readonly string[];
   /** Password of the SASL user "super". */
@@ -62,6 +64,7 @@ export const AUTH_DEFAULTS: AuthSettings = {
   jaasFile: null,
   saslServerSection: "Server",
   saslUsersFile: null,
+  sessionSecretFile: null,
   saslSuperUsers: [],
   saslSuperPassword: null,
   krb5File: null,
@@ -127,6 +130,7 @@ export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["SASLAuthenticationProvider.superPassword", key("saslSuperPassword", { ...text("a password"), secret: true }, true)],
   // Not a key of Apache ZooKeeper, hence the prefix.
   ["zoetrope.sasl.users", key("saslUsersFile", text("a file with lines user=password"))],
+  ["zoetrope.sessionSecretFile", strict(key("sessionSecretFile", text("a file with a secret"), true))],
   ["java.security.krb5.conf", key("krb5File", text("a file"))],
   ["security.auth_to_local", strict(key("kerberosNameRules", nameRules, true))],
   ["kerberos.removeHostFromPrincipal", key("kerberosRemovesHost", flag, true)],

@@ -57,6 +57,8 @@ export interface ServerConfig
   readonly connectToLearnerMasterLimitTicks: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
+  /** Content of `sessionSecretFile`, one character for each byte. */
+  readonly sessionSecret: string | null;
   readonly snapRetainCount: number;
   /**
    * Clients are served only after they have proved an identity of one of these schemes; empty: no login is required.
@@ -205,6 +207,17 @@ export function parseConfig(
   return { config: complete(draft, readFile), warnings: draft.warnings };
 }
 
+const MIN_SECRET_BYTES = 16;
+
+function sessionSecret(draft: Draft, readFile: ReadFile): string | null {
+  const file = draft.settings.sessionSecretFile;
+  if (file === null) return null;
+  const secret = readFile(file, "session secret", "latin1").trim();
+  if (secret.length >= MIN_SECRET_BYTES) return secret;
+  const key = "zoetrope.sessionSecretFile";
+  throw new ConfigError(draft.place(key), key, file, `a file with at least ${MIN_SECRET_BYTES} random characters`);
+}
+
 function complete(draft: Draft, readFile: ReadFile): ServerConfig {
   const { file, settings, list, warnings } = draft;
   const { dataDir } = settings;
@@ -260,6 +273,7 @@ function complete(draft: Draft, readFile: ReadFile): ServerConfig {
     initLimitTicks,
     syncLimitTicks: settings.syncLimitTicks ?? 5,
     connectToLearnerMasterLimitTicks: settings.connectToLearnerMasterLimitTicks ?? initLimitTicks,
+    sessionSecret: sessionSecret(draft, readFile),
     aclSchemes: aclSchemes(settings, logins),
     enforcedAuthSchemes: enforcedAuthSchemes(settings, logins, missing, warn),
     snapRetainCount: Math.max(settings.snapRetainCountSet, MIN_SNAP_RETAIN_COUNT),

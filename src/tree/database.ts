@@ -141,6 +141,10 @@ export class Database {
     return this.owned.sessions();
   }
 
+  ownsEphemerals(session: SessionId): boolean {
+    return this.owned.firstOf(session) !== NO_NODE;
+  }
+
   get ephemeralCount(): number {
     return this.owned.ephemeralCount;
   }

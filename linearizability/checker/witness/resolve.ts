@@ -5,6 +5,7 @@
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode, errorName } from "../../../src/protocol/error-codes.ts";
 import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { MOVE_CXID } from "../../../src/protocol/session-move.ts";
 import type { History } from "../../histories/history.ts";
 import { isWrite, Outcome } from "../../histories/operations.ts";
 import { describeOp } from "../describe.ts";
@@ -211,8 +212,8 @@ class Resolver {
       for (const row of rows) {
         const { session, cxid, type } = this.#headers;
         if (recorded[session[row]!] !== 1 || type[row] === OpCode.deleteContainer) continue;
-        // A leader that hands over creates one, which changes nothing.
-        if (session[row] === nobody && type[row] === OpCode.error) continue;
+        // A leader creates one when it hands over and when a session moves. It changes nothing.
+        if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) continue;
         const zxid = this.#log.zxids[row]!;
         const twin = claimed.get(keyOf(session[row]!, cxid[row]!));
         const txn = describeTxn(this.#log.txn(row));

@@ -33,7 +33,7 @@ export type ServerEvent =
   | { readonly type: "data"; readonly socket: number; readonly hex: string }
   | { readonly type: "closed"; readonly socket: number }
   | { readonly type: "commit"; readonly hex: string }
-  | { readonly type: "revalidated"; readonly session: string; readonly valid: boolean; readonly timeout: number }
+  | { readonly type: "revalidated"; readonly session: string; readonly valid: boolean }
   /**
    * The role ends because the leader was lost. A new role begins when the server has applied its missing txns. Clients
    * stay connected meanwhile.
@@ -147,7 +147,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
         this.#database.lastProcessedZxid = decodeTxn(Buffer.from(event.hex, "hex")).zxid;
         return;
       case "revalidated":
-        return service.revalidated(sessionOf(event.session), event.valid, event.timeout);
+        return service.revalidated(sessionOf(event.session), event.valid);
       case "restart":
         service.suspend(Number.POSITIVE_INFINITY, effects);
         for (const hex of event.lacks) this.#commit(hex);
@@ -187,6 +187,11 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
     if (cxid === 0) this.#sessionsMade++;
     const request = { session: sessionId.toString(16), cxid, op, body: body.toString("hex"), owner };
     this.#outputs.push({ type: "submit", request });
+  }
+
+  /** The clock of these servers stands still, so no lease runs out. */
+  renew(): void {
+    this.#service.renewed();
   }
 
   sync(): void {

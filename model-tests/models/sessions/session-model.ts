@@ -9,6 +9,7 @@ import { CLIENT_INVARIANTS, type ClientWorld } from "../../../spec/invariants/cl
 import { SESSION_INVARIANTS, type SessionWorld as SessionView } from "../../../spec/invariants/session.invariants.ts";
 import { WATCH_INVARIANTS, type WatchWorld } from "../../../spec/invariants/watch.invariants.ts";
 import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
+import { MOVE_CXID } from "../../../src/protocol/session-move.ts";
 import { always, type Model, type StateProperty } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { OPERATIONS, type Operation } from "./client-part.ts";
@@ -160,6 +161,9 @@ function* stepsOf(
     if (wire === undefined) continue;
     const lane = i;
     if (!wire.open) {
+      // A server that applies an older move closes the waiting connection. If servers always lagged, this would never end.
+      const moves = log.filter(({ cxid }) => cxid === MOVE_CXID).length;
+      if (moves >= bounds.breaks && moves > 0 && serverOf(state, wire.server).applied < log.length) continue;
       const opened = withWire(state, socket, () => ({ open: true }));
       const accepted = world.serve(opened, wire.server, { type: "accept", socket: wire.socket });
       yield step("Connect", lane, world.tell(accepted, i, { type: "connected" }), `to server ${wire.server + 1}`);

@@ -57,6 +57,8 @@ export interface ServerState {
   readonly applied: number;
   /** Requests and questions about sessions in transit to the leader. */
   readonly toLeader: readonly (PlainRequest | { readonly session: string; readonly timeout: number })[];
+  /** The leader's answers about sessions; each arrives when the server has applied so many entries. */
+  readonly answers: readonly { readonly session: string; readonly valid: boolean; readonly after: number }[];
 }
 
 export interface SessionState {

@@ -7,6 +7,7 @@ import { makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts
 import { ErrorCode } from "../../../src/protocol/error-codes.ts";
 import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
 import { OpCode, Xid } from "../../../src/protocol/opcodes.ts";
+import { MOVE_CXID } from "../../../src/protocol/session-move.ts";
 import { encodeTxn, makeTxn, type TxnBody } from "../../../src/protocol/txn.ts";
 import { hashOf } from "../../checker/fingerprint.ts";
 import { OPEN } from "../../support/raw-requests.ts";
@@ -98,7 +99,7 @@ export class SessionWorld {
     const servers = this.#servers.map((part): ServerState => {
       let state = part.initial;
       for (const { hex } of log) state = part.step(state, { type: "commit", hex }).next;
-      return { part: state, applied: log.length, toLeader: [] };
+      return { part: state, applied: log.length, toLeader: [], answers: [] };
     });
     const lead = this.#leader.step(this.#leader.initial, { type: "lead", log: log.map(({ hex }) => hex), now: 0 });
     let state: SessionState = {
@@ -237,7 +238,7 @@ export class SessionWorld {
       case "revalidate": {
         if (this.#rules.revalidation === "own tree") {
           const valid = this.viewOf(state, s).sessions.includes(output.session);
-          return this.serve(state, s, { ...output, type: "revalidated", valid });
+          return this.serve(state, s, { type: "revalidated", session: output.session, valid });
         }
         return this.#toLeader(state, s, { session: output.session, timeout: output.timeout });
       }
@@ -278,15 +279,24 @@ export class SessionWorld {
     const owner = s + 1;
     const { next, outputs } = this.#leader.step(state.leader, { type: "revalidate", ...item, owner });
     const valid = outputs.some((answer) => answer.type === "valid" && answer.valid);
-    const after = { ...state, leader: next };
-    const known = valid
-      ? {
-          ...after,
-          owners: { ...state.owners, [item.session]: owner },
-          heard: { ...state.heard, [item.session]: state.now },
-        }
-      : after;
-    return this.serve(known, s, { type: "revalidated", valid, ...item });
+    const { session } = item;
+    let after = { ...state, leader: next };
+    if (valid) {
+      const owners = { ...state.owners, [session]: owner };
+      const heard = { ...state.heard, [session]: state.now };
+      const move = { session, cxid: MOVE_CXID, op: OpCode.error, body: "", owner };
+      after = this.submit({ ...after, owners, heard }, move, null);
+    }
+    const answers = [...serverOf(after, s).answers, { session, valid, after: after.log.length }];
+    return this.#answered(withServer(after, s, { answers }), s);
+  }
+
+  #answered(state: SessionState, s: number): SessionState {
+    const { answers, applied } = serverOf(state, s);
+    const [first, ...rest] = answers;
+    if (first === undefined || first.after > applied) return state;
+    const event = { type: "revalidated", session: first.session, valid: first.valid } as const;
+    return this.#answered(this.serve(withServer(state, s, { answers: rest }), s, event), s);
   }
 
   submit(state: SessionState, request: PlainRequest, expired: LogEntry["expired"]): SessionState {
@@ -317,7 +327,7 @@ export class SessionWorld {
   apply(state: SessionState, s: number): SessionState {
     const { applied } = serverOf(state, s);
     const { hex } = state.log[applied] as LogEntry;
-    return this.serve(withServer(state, s, { applied: applied + 1 }), s, { type: "commit", hex });
+    return this.#answered(this.serve(withServer(state, s, { applied: applied + 1 }), s, { type: "commit", hex }), s);
   }
 
   /** The link to the leader breaks within a packet; the server reconnects and requests the missing txns. */
@@ -336,6 +346,7 @@ export class SessionWorld {
     const lacks = log.slice(serverOf(state, s).applied, committed).map(({ hex }) => hex);
     const synchronized = withServer(state, s, {
       toLeader: [],
+      answers: [],
       applied: Math.max(serverOf(state, s).applied, committed),
     });
     const told = this.#rules.everyLeaderIsNew ? epoch + spent.torn : epoch;
@@ -369,8 +380,10 @@ export class SessionWorld {
       leader: lead.next,
       epoch: before.epoch + 1,
       ledSince: now,
-      // A session has no owner until a server writes for it.
-      owners: { [OTHER_SESSION]: OTHER_OWNER },
+      // The new leader does not know the owners, but the history says who they are.
+      owners: Object.fromEntries(
+        log.filter(({ kind, cxid }) => kind === "open" || cxid === MOVE_CXID).map(({ session, via }) => [session, via]),
+      ),
       spent: { ...before.spent, leaders: before.spent.leaders + 1 },
     };
     for (const s of state.servers.keys()) state = this.#restarted(state, s);

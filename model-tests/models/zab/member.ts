@@ -269,7 +269,7 @@ export class Member {
         close: nothing,
         synced: nothing,
         revalidated: nothing,
-        forEachTouched: nothing,
+        renewed: nothing,
         primary: (broadcast, leadership) => new ModelPrimary(this, broadcast, leadership) as unknown as Primary,
       },
       election: {

@@ -5,7 +5,7 @@
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ServerConnectionEvent } from "../../../spec/connection/server-connection.machine.ts";
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import { connectionTable } from "../../../src/serving/connection-table.ts";
+import { connectionTable, isServed } from "../../../src/serving/connection-table.ts";
 import { Connections } from "../../../src/serving/connections.ts";
 import * as op from "../../support/raw-requests.ts";
 import { type RawClient, request, StandaloneServer } from "../../support/standalone-server.ts";
@@ -117,7 +117,7 @@ export class ConnectionRig extends RecordingRig {
         client.connect(this.#returns ? { sessionId: this.#session } : {});
         return null;
       case "SESSION_CONFIRMED":
-        if (this.#returns) server.service.revalidated(this.#session, true, 10_000);
+        if (this.#returns) server.service.revalidated(this.#session, true);
         else server.commit();
         this.#perform();
         return null;
@@ -164,6 +164,8 @@ export class ConnectionRig extends RecordingRig {
         server.service.close(this.#effects);
         server.perform(this.#effects.splice(0));
         return null;
+      case "LEASE_ENDED":
+        return this.#endLease();
       case "LOST":
         client.hangUp();
         return null;
@@ -188,6 +190,16 @@ export class ConnectionRig extends RecordingRig {
     return [...this.#server.service.connections()].find(({ socket }) => socket === this.#socket);
   }
 
+  /** The server has no leader for half of the session's timeout. */
+  #endLease(): string | null {
+    const connection = this.#connection;
+    if (connection === undefined || !isServed[connection.state]) return "only a session that is served has a lease";
+    this.#server.service.suspend(Number.POSITIVE_INFINITY, this.#effects);
+    this.#server.time.ms += connection.timeoutMs / 2;
+    this.#turn();
+    return null;
+  }
+
   #refuse(): string | null {
     const client = this.#client;
     const connection = this.#connection;
@@ -197,7 +209,7 @@ export class ConnectionRig extends RecordingRig {
       return null;
     }
     if (!this.#returns) return "a session that is being created is not refused";
-    this.#server.service.revalidated(this.#session, false, 0);
+    this.#server.service.revalidated(this.#session, false);
     this.#perform();
     return null;
   }

@@ -2,7 +2,7 @@
  * Kerberos' encryption and checksums with AES: types 17 and 18 (RFC 3962) and 19 and 20 (RFC 8009). Older types are not
  * supported.
  */
-import type { Cryptography, HashAlgorithm } from "../../boundary/cryptography.ts";
+import { type Cryptography, type HashAlgorithm, isSameSecret } from "../../boundary/cryptography.ts";
 
 export interface EncryptionKey {
   /** Encryption type. */
@@ -69,9 +69,9 @@ export class KeyFor {
     if (end < BLOCK) return null;
     const cipher = message.subarray(0, end);
     const checksum = message.subarray(end);
-    if (isNew && !isSame(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) return null;
+    if (isNew && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) return null;
     const plain = this.#decryptStealing(this.#derive(Purpose.encryption), cipher);
-    if (!isNew && !isSame(checksum, this.#integrity(plain))) return null;
+    if (!isNew && !isSameSecret(checksum, this.#integrity(plain))) return null;
     return plain.subarray(BLOCK);
   }
 
@@ -87,7 +87,7 @@ export class KeyFor {
   }
 
   isChecksumOf(checksum: Buffer, message: Buffer): boolean {
-    return isSame(checksum, this.checksum(message));
+    return isSameSecret(checksum, this.checksum(message));
   }
 
   #integrity(message: Buffer): Buffer {
@@ -162,11 +162,4 @@ export function nFold(bytes: Uint8Array, size: number): Buffer {
   for (let rest = all; rest > 0n; rest >>= width) sum += rest & mask;
   while (sum > mask) sum = (sum & mask) + (sum >> width);
   return Buffer.from(sum.toString(16).padStart(2 * size, "0"), "hex");
-}
-
-/** Compares in constant time. */
-function isSame(a: Buffer, b: Buffer): boolean {
-  let difference = a.length ^ b.length;
-  for (let at = 0; at < b.length; at++) difference |= (a[at] ?? 0) ^ (b[at] as number);
-  return difference === 0;
 }

@@ -1,7 +1,7 @@
 /** Determines the names of messages between servers and clients from their bytes. */
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { notificationText, PEER_STATES } from "../../protocol/notification.ts";
-import { packetName } from "../../protocol/quorum-packet.ts";
+import { isHeartbeat, packetName } from "../../protocol/quorum-packet.ts";
 import type { Transmission } from "../../testing/network.ts";
 
 export const CLIENT_PORT = 2181;
@@ -49,7 +49,8 @@ function packetNames(bytes: Buffer): string[] {
   const names: string[] = [];
   let at = 0;
   while (at + PACKET_HEADER_BYTES + 4 <= bytes.length) {
-    const name = packetName(bytes.readInt32BE(at));
+    const type = bytes.readInt32BE(at);
+    const name = isHeartbeat({ type, data: bytes.subarray(at + PACKET_HEADER_BYTES) }) ? "PING" : packetName(type);
     if (name.startsWith("UNKNOWN")) break;
     names.push(name);
     at += PACKET_HEADER_BYTES + Math.max(0, bytes.readInt32BE(at + PACKET_HEADER_BYTES - 4));

@@ -1,0 +1,131 @@
+/** Once a session has been answered on a newer connection, nothing from an older one takes effect (decision 9). */
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
+import { ErrorCode } from "../../src/protocol/error-codes.ts";
+import { JuteReader } from "../../src/protocol/jute-reader.ts";
+import { ConnectRequest, ConnectResponse } from "../../src/protocol/records.ts";
+import { Openings } from "../../src/serving/session-opening.ts";
+import { SessionTracker } from "../../src/session/session-tracker.ts";
+import type { SimServer } from "../../src/testing/sim-server.ts";
+import { framesOf } from "../models/sessions/server-part.ts";
+import * as op from "../support/raw-requests.ts";
+import { connectRequest, frame, request } from "../support/standalone-server.ts";
+import { World } from "./world.ts";
+
+const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
+
+const greeting = (sessionId: bigint, lastZxidSeen = 0): Buffer =>
+  frame((w) =>
+    ConnectRequest.write(w, connectRequest({ sessionId, lastZxidSeen: lastZxidSeen as Zxid, timeOut: 40_000 })),
+  );
+
+/** A connection that its client never closes, as if the FIN were lost. */
+async function dial(world: World, { name }: SimServer) {
+  const chunks: Buffer[] = [];
+  const stream = world.network.connect(`${name}:2181`, {
+    host: "client",
+    connected: () => {},
+    data: (chunk) => void chunks.push(chunk),
+    closed: () => {},
+  });
+  await world.run(10);
+  /** Returns the frames that arrive soon afterwards. */
+  return async (...frames: Buffer[]): Promise<JuteReader[]> => {
+    stream.write(Buffer.concat(frames));
+    await world.run(40);
+    return framesOf(Buffer.concat(chunks.splice(0))).map((hex) => new JuteReader(Buffer.from(hex.slice(8), "hex")));
+  };
+}
+
+const headerOf = (reply: JuteReader | undefined) => ({ xid: reply?.int(), zxid: reply?.long(), err: reply?.int() });
+
+async function ensemble(seed: number): Promise<World> {
+  const world = new World({ seed, servers: 5, observers: 1, config: "preAllocSize=64\nobserverMasterPort=2191" });
+  world.start();
+  expect(await world.until(() => world.serving().length === 6, 10_000)).toBe(true);
+  return world;
+}
+
+const SET_OLD = request(3, ...op.setData("/", "old"));
+
+/** What waits in the socket of the frozen server. */
+const LATE = {
+  "a write": () => [SET_OLD],
+  "a write behind a sync": () => [request(2, ...op.sync("/")), SET_OLD],
+  "the end of the session": () => [request(2, ...op.closeSession)],
+  "a write behind a ConnectRequest": (session: SessionId) => [greeting(session), SET_OLD],
+} as const;
+
+/** What happens after the client has moved, before the frozen server continues. */
+const MEANWHILE = {
+  nothing: async () => {},
+  "the links of the server break": async (world: World, frozen: SimServer) => {
+    for (const other of world.servers) if (other !== frozen) world.network.reset(frozen.name, other.name);
+  },
+  "syncLimit passes": (world: World) => world.run(6000),
+  "the leader dies": async (world: World) => {
+    world.leader()!.crash(false);
+    await world.run(500);
+  },
+} as const;
+
+/** Returns the node's value in the end, or that the session has ended. */
+async function moveAway(from: string, late: keyof typeof LATE, meanwhile: keyof typeof MEANWHILE, seed: number) {
+  const world = await ensemble(seed);
+  const frozen = world.servers.find(({ server }) => server?.view.mode() === from)!;
+  const master = world.server(frozen.server!.member.learnsFrom!);
+  let old = await dial(world, frozen);
+  const { sessionId } = ConnectResponse.read((await old(greeting(0n)))[0]!);
+  frozen.pause();
+  if (late === "a write behind a ConnectRequest") old = await dial(world, frozen);
+  await old(...LATE[late](sessionId));
+  // The frozen server then learns of the move only with its next synchronization.
+  const missesMove = seed % 2 === 1 && meanwhile !== "nothing";
+  if (missesMove) world.network.reset(frozen.name, master.name);
+  const target = seed % 4 < 2 ? master : world.servers.find((it) => it !== frozen && it !== master)!;
+  const moved = await dial(world, target);
+  await moved(greeting(sessionId));
+  expect(headerOf((await moved(request(4, ...op.setData("/", "new"))))[0]).err).toBe(ErrorCode.OK);
+  await MEANWHILE[meanwhile](world, frozen);
+  frozen.resume();
+  await world.run(3000);
+  expect(world.complaints()).toEqual([]);
+  const leader = world.leader()!;
+  if (!leader.server!.database.sessions.has(sessionId)) return "no session";
+  return String((await world.get(world.client({ servers: `${leader.name}:2181` }).getData("/"))).data);
+}
+
+const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
+
+test.for(["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [late, from] as const)))(
+  "%s that has waited at a frozen %s has no effect after its session has moved",
+  { timeout: 300_000 },
+  async ([late, from]) => {
+    for (const meanwhile of keysOf(MEANWHILE))
+      for (let seed = 1; seed <= SEEDS; seed++)
+        expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([meanwhile, seed, "new"]);
+  },
+);
+
+test("a write behind a ConnectRequest that is older than the last move is refused, and succeeds on the next connection", async () => {
+  const world = await ensemble(1);
+  const at = async (id: number, ...frames: Buffer[]) => (await dial(world, world.server(id)))(...frames);
+  const { sessionId } = ConnectResponse.read((await at(1, greeting(0n)))[0]!);
+  await at(2, greeting(sessionId));
+  const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
+  expect(err).toBe(ErrorCode.CONNECTIONLOSS);
+  expect(headerOf((await at(4, greeting(sessionId, zxid), SET_OLD))[1]).err).toBe(ErrorCode.OK);
+  // A client that waits for the answer is evidently there.
+  const patient = await dial(world, world.server(5));
+  await patient(greeting(sessionId));
+  expect(headerOf((await patient(SET_OLD))[0]).err).toBe(ErrorCode.OK);
+});
+
+test.for([
+  ["servers ignore moves", "follower", "the leader dies", () => vi.spyOn(Openings.prototype, "moved")],
+  ["the leader forgets when a session moved", "observer", "nothing", () => vi.spyOn(SessionTracker.prototype, "moved")],
+] as const)("the old write is noticed if %s", async ([, from, meanwhile, plant]) => {
+  const planted = plant().mockImplementation(() => {});
+  onTestFinished(() => planted.mockRestore());
+  expect(await moveAway(from, "a write", meanwhile, 1)).toBe("old");
+});
