@@ -17,7 +17,7 @@ import {
 } from "../protocol/quorum-auth-packet.ts";
 import type { QuorumAuth } from "../settings/sasl-logins.ts";
 import type { Take } from "./shared-receive-buffer.ts";
-import type { Accepted, Transport } from "./transport.ts";
+import { type Accepted, closeOnError, type Transport } from "./transport.ts";
 
 const NOTHING = Buffer.alloc(0);
 const TIMEOUT_MS = 5000;
@@ -41,6 +41,8 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
   const taking =
     (take: Take): Take =>
     (socket, chunk) => {
+      // TLS may still deliver records that arrived together with a refused login.
+      if (socket.destroyed) return;
       const { login } = socket as LoggingIn;
       if (login === undefined) take(socket, chunk);
       else login(Buffer.from(chunk));
@@ -83,12 +85,12 @@ function judge(socket: Socket, options: QuorumAuthOptions, done: (first: Buffer)
   const timer = setTimeout(silent, TIMEOUT_MS);
   const end = (): void => {
     clearTimeout(timer);
-    socket.off("end", silent).off("error", ignore);
+    socket.off("end", silent);
     (socket as LoggingIn).login = undefined;
   };
   socket
     .on("end", silent)
-    .on("error", ignore)
+    .on("error", closeOnError)
     .once("close", () => clearTimeout(timer));
   (socket as LoggingIn).login = (chunk) => {
     received = Buffer.concat([received, chunk]);
@@ -128,13 +130,26 @@ function introductionLength(bytes: Buffer): number {
   return bytes.length < INTRODUCTION_BYTES ? INTRODUCTION_BYTES : INTRODUCTION_BYTES + bytes.readUInt32BE(16);
 }
 
-/** The connecting side. On the election port it introduces itself first; `ready` lets the server do so. */
+/**
+ * The connecting side. The other server has to prove that it knows the password too. On the election port this server
+ * introduces itself first; `ready` lets it do so.
+ */
 function logIn(socket: Socket, options: QuorumAuthOptions, ready: () => void, take: Take): void {
   const { auth, cryptography, port, report } = options;
   const credentials = auth.login as NonNullable<QuorumAuth["login"]>;
   const md5 = (bytes: Uint8Array) => cryptography.hash("md5", bytes);
   let received = NOTHING;
-  let answered = false;
+  /** The proof that the other server owes; null until its challenge was answered. */
+  let confirmation: string | null = null;
+  const fail = (reason: string): void => {
+    const data = { server: `${socket.remoteAddress}:${socket.remotePort}`, user: credentials.username };
+    report({ level: "error", message: `Another server ${reason} on its ${port} port`, data });
+    socket.destroy();
+  };
+  // On the quorum port the time limit for connecting includes the login.
+  const late = (): void => fail(`did not complete the login within ${TIMEOUT_MS} ms`);
+  const timer = port === "election" ? setTimeout(late, TIMEOUT_MS) : undefined;
+  socket.once("close", () => clearTimeout(timer));
   // Login tokens are sent directly, while all other writes are held back.
   const send = socket.write.bind(socket) as (bytes: Buffer) => boolean;
   const release = port === "election" ? holdWrites(socket, begin) : null;
@@ -142,28 +157,23 @@ function logIn(socket: Socket, options: QuorumAuthOptions, ready: () => void, ta
     received = Buffer.concat([received, chunk]);
     const packet = read(received);
     if (packet === null) return;
-    if (
-      packet === "other" ||
-      packet.status === QuorumAuthStatus.error ||
-      (answered && packet.status !== QuorumAuthStatus.success)
-    ) {
-      const data = { server: `${socket.remoteAddress}:${socket.remotePort}`, user: credentials.username };
-      report({ level: "error", message: `Another server refused this one's login on its ${port} port`, data });
-      socket.destroy();
-      return;
-    }
+    if (packet === "other" || packet.status === QuorumAuthStatus.error) return fail("refused this one's login");
     received = received.subarray(packet.length);
-    if (packet.status === QuorumAuthStatus.success) {
-      (socket as LoggingIn).login = undefined;
-      release?.();
-      if (port !== "election") ready();
-      if (received.length > 0) take(socket, received);
+    if (confirmation === null && packet.status === QuorumAuthStatus.inProgress) {
+      const cnonce = cryptography.randomBytes(30).toString("base64");
+      const answer = answerChallenge(packet.token, credentials, QUORUM_LOGIN, cnonce, md5);
+      if (answer === null) return fail("sent no DIGEST-MD5 challenge");
+      confirmation = answer.confirmation;
+      send(writeQuorumAuthPacket(QuorumAuthStatus.inProgress, answer.token));
       return;
     }
-    const cnonce = cryptography.randomBytes(30).toString("base64");
-    const answer = answerChallenge(packet.token, credentials, QUORUM_LOGIN, cnonce, md5);
-    answered = true;
-    send(writeQuorumAuthPacket(QuorumAuthStatus.inProgress, answer?.token ?? NOTHING));
+    if (packet.status !== QuorumAuthStatus.success || packet.token.toString() !== confirmation)
+      return fail("did not prove that it knows the password");
+    clearTimeout(timer);
+    (socket as LoggingIn).login = undefined;
+    release?.();
+    if (port !== "election") ready();
+    if (received.length > 0) take(socket, received);
   };
   if (port === "election") ready();
   else begin();
@@ -208,5 +218,3 @@ function holdWrites(socket: Socket, passed: () => void): () => void {
     if (ended) socket.end();
   };
 }
-
-function ignore(): void {}

@@ -16,6 +16,14 @@ export interface Transport {
   connect(host: string, port: number, ready: () => void, take: Take): Socket;
 }
 
+/**
+ * The "error" listener that a socket gets at once and keeps. An error without a listener ends the process, and Node
+ * leaves a TLS socket open after an invalid record.
+ */
+export function closeOnError(this: Socket): void {
+  this.destroy();
+}
+
 export const plain: Transport = {
   server: (accepted, take) => lentServer((socket) => accepted(socket, null), take),
   connect(host, port, ready, take) {
