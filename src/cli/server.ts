@@ -2,6 +2,7 @@
 import { startFailure } from "../host/load-config.ts";
 import { processReportLog } from "../host/report-log.ts";
 import { startServer } from "../host/start-server.ts";
+import { systemProperties } from "../settings/properties.ts";
 
 /**
  * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it could not start or
@@ -18,7 +19,7 @@ export async function serverCommand(args: readonly string[]): Promise<number> {
   }
   const report = processReportLog();
   try {
-    const server = await startServer(file, report, propertiesOf(args.filter(isProperty)));
+    const server = await startServer(file, report, systemProperties(args.filter(isProperty)));
     const stop = (reason: string): void => {
       report({ level: "info", message: "the server stops", data: { reason } });
       server.stop();
@@ -36,13 +37,4 @@ export async function serverCommand(args: readonly string[]): Promise<number> {
     // An open IPC channel would keep the process alive.
     if (process.connected === true) process.removeAllListeners("disconnect").disconnect();
   }
-}
-
-function propertiesOf(args: readonly string[]): ReadonlyMap<string, string> {
-  return new Map(
-    args.map((arg) => {
-      const [, name = "", value = ""] = /^-D([^=]*)=?(.*)$/s.exec(arg) ?? [];
-      return [name, value];
-    }),
-  );
 }

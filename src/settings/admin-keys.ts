@@ -1,5 +1,5 @@
 /** Keys of the AdminServer and of the metrics exporter. */
-import { type KeyRule, key } from "./key-rule.ts";
+import { type KeyRule, key, strict } from "./key-rule.ts";
 import { address, flag, integer, port, text, trueFalse, words } from "./value-kinds.ts";
 
 export interface AdminSettings {
@@ -59,14 +59,14 @@ const path = {
 export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["admin.enableServer", key("adminEnabled", { ...trueFalse, instead: () => ({ value: true, called: "true" }) }, true)],
   ["admin.serverPort", key("adminPort", port, true)],
-  ["admin.serverAddress", key("adminAddress", address, true)],
+  ["admin.serverAddress", strict(key("adminAddress", address, true))],
   ["admin.commandURL", key("adminCommandUrl", path, true)],
   ["admin.idleTimeout", key("adminIdleTimeoutMs", integer(1, "ms"), true)],
   ["admin.portUnification", key("adminPortUnification", flag, true)],
   ["admin.forceHttps", key("adminForceHttps", flag, true)],
   ["admin.needClientAuth", key("adminNeedClientAuth", flag, true)],
-  ["admin.snapshot.enabled", key("adminSnapshotEnabled", trueFalse, true)],
-  ["admin.restore.enabled", key("adminRestoreEnabled", trueFalse, true)],
+  ["admin.snapshot.enabled", key("adminSnapshotEnabled", flag, true)],
+  ["admin.restore.enabled", key("adminRestoreEnabled", flag, true)],
   ["admin.rateLimiterIntervalInMS", key("restoreIntervalMs", integer(0, "ms"), true)],
   ["zoetrope.adminClients", key("adminClients", words("local, all or none", CLIENTS))],
   ["metricsProvider.className", key("metricsProviderClass", text("a class name"))],

@@ -1,7 +1,7 @@
 /** Settings for client authentication. */
 import type { HashAlgorithm } from "../boundary/cryptography.ts";
 import { type NameRules, parseNameRules } from "./auth-to-local.ts";
-import { type KeyRule, key } from "./key-rule.ts";
+import { type KeyRule, key, strict } from "./key-rule.ts";
 import { digest, flag, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
 
 export interface AuthSettings {
@@ -175,12 +175,4 @@ export function repeatableAuthRule(name: string): KeyRule | undefined {
   const key = name.replace(/^zookeeper\./, "");
   if (key.startsWith("authProvider.")) return authProvider;
   return key === "superUser" || key.startsWith("superUser.") ? superUser : undefined;
-}
-
-/** Makes a wrong value stop the start, because its default would leave something unprotected. */
-function strict(rule: KeyRule): KeyRule {
-  return {
-    ...rule,
-    apply: (settings, value, defaults) => (rule.apply(settings, value, defaults) === "taken" ? "taken" : "wrong"),
-  };
 }

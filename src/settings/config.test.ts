@@ -344,6 +344,8 @@ test("the super user may have any name", () => {
 test.each([
   ["zookeeper.ssl.ocsp=TRUE", "false"],
   ["ssl.quorum.ocsp=true", "0"],
+  ["metricsProvider.httpsPort=7443", "-1"],
+  ["metricsProvider.ssl.need.client.auth=true", "false"],
   ["ssl.authProvider=own", "x509"],
   ["ssl.quorum.context.supplier.class=com.example.Context", ""],
 ] as const)("%s requests unsupported protection, so the server does not start", (line, harmless) => {
@@ -357,10 +359,39 @@ describe("incomplete protection prevents the start", () => {
     ["sslQuorum=true\nssl.quorum.keyStore.location=k.pem", "ssl.quorum.trustStore.location is missing"],
     ["enforce.auth.enabled=true", "enforce.auth.schemes is missing"],
     ["enforce.auth.enabled=true\nenforce.auth.schemes=kerberos", "enforce.auth.schemes=kerberos is wrong"],
+    ["admin.needClientAuth=true\nadmin.forceHttps=true", "ssl.quorum.trustStore.location is missing"],
+    ["admin.needClientAuth=true\nssl.quorum.trustStore.location=t.pem", "admin.forceHttps=true is missing"],
+    ["admin.serverAddress=127.0.0.1 # local", "admin.serverAddress=127.0.0.1 # local is wrong"],
+    ["zoetrope.ssl.crl.location=l.crl", "ssl.crl=true is missing"],
+    ["zoetrope.ssl.quorum.crl.location=l.crl\nssl.crl=true", "ssl.quorum.crl=true is missing"],
+    ["ssl.quorum.allowReverseDnsLookup=no", "allowReverseDnsLookup=no is wrong"],
     ["ssl.clientAuth=ned", "ssl.clientAuth=ned is wrong"],
     ["authProvider.1=com.example.Custom", "authProvider.1=com.example.Custom is wrong"],
   ])("%s", (lines, message) => {
     expect(failure(`${ensemble}${lines}`).message).toContain(message);
+  });
+
+  test("a login between servers needs a password", () => {
+    const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+    const jaas = `QuorumServer { ${module} user_zk="pw"; }; QuorumLearner { ${module} username="zk"; };`;
+    const lines =
+      "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\njava.security.auth.login.config=jaas";
+    expect(() => parseConfig(ensemble + lines, "zoo.cfg", () => jaas)).toThrow("jaas: password is missing");
+  });
+
+  test("protection that has no effect in Apache either causes a warning", () => {
+    const lines = "admin.needClientAuth=true\nadmin.portUnification=true\nssl.quorum.trustStore.location=t.pem";
+    const properties = new Map(Object.entries({ "zookeeper.sslQuorum": "true", "zookeeper.ssl.CRL": "true" }));
+    expect(parseConfig(ensemble + lines, "zoo.cfg", undefined, properties).warnings).toEqual([
+      expect.stringContaining("zookeeper.sslQuorum is ignored"),
+      expect.stringContaining("zookeeper.ssl.CRL"),
+      expect.stringContaining("admin.needClientAuth keeps nobody out"),
+    ]);
+  });
+
+  test("any word but true turns snapshot and restore off, as in Apache", () => {
+    const { config } = parseConfig(`${ensemble}admin.snapshot.enabled=no\nadmin.restore.enabled=off`, "zoo.cfg");
+    expect(config).toMatchObject({ adminSnapshotEnabled: false, adminRestoreEnabled: false });
   });
 
   // As Apache's, which its clients' suites rely on.

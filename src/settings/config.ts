@@ -120,6 +120,9 @@ class Draft {
       const rule = ruleFor(name);
       refuseUnsupportedProtection(place, name, value);
       if (rule !== undefined && (rule.property || name.startsWith("java."))) this.#apply(rule, place, name, value);
+      else if (ruleFor(name.replace(/^zookeeper\./, "")) !== undefined)
+        this.warnings.push(`${placeText(place)}: ${name} is ignored; this setting is read only from ${this.file}.`);
+      else if (name.startsWith("zookeeper.ssl.")) this.warnings.push(unknownKey(place, name));
     }
   }
 

@@ -34,3 +34,11 @@ export function key<K extends keyof Settings>(field: K, kind: ValueKind<Settings
     },
   };
 }
+
+/** Makes a wrong value stop the start, because its default would leave something unprotected. */
+export function strict(rule: KeyRule): KeyRule {
+  return {
+    ...rule,
+    apply: (settings, value, defaults) => (rule.apply(settings, value, defaults) === "taken" ? "taken" : "wrong"),
+  };
+}

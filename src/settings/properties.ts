@@ -53,3 +53,13 @@ function unescaped(text: string): string {
     code.length === 5 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (ESCAPES[code] ?? code),
   );
 }
+
+/** Java system properties from arguments of the form `-DKEY=VALUE`. */
+export function systemProperties(args: readonly string[]): ReadonlyMap<string, string> {
+  return new Map(
+    args.map((arg) => {
+      const [, name = "", value = ""] = /^-D([^=]*)=?(.*)$/s.exec(arg) ?? [];
+      return [name, value];
+    }),
+  );
+}

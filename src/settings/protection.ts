@@ -28,6 +28,27 @@ export function checkTransports(settings: Settings, missing: Missing, warn: (war
         `the certificates that servers are signed by, because ${why} is set`,
       );
   }
+  checkRevocation(settings, missing);
+  if (settings.adminEnabled && settings.adminNeedClientAuth) checkAdminCertificates(settings, missing, warn);
+}
+
+/** @throws ConfigError if revocation lists are named but would not be checked */
+export function checkRevocation({ clientTls, quorumTls }: Settings, missing: Missing): void {
+  for (const [key, { crl, crlLocation }] of Object.entries({ "ssl.crl": clientTls, "ssl.quorum.crl": quorumTls }))
+    if (crlLocation !== null && !crl)
+      throw missing(`${key}=true`, `it, or the lists in zoetrope.${key}.location would not be checked`);
+}
+
+function checkAdminCertificates(settings: Settings, missing: Missing, warn: (warning: string) => void): void {
+  const why = "because admin.needClientAuth is set";
+  if (settings.quorumTls.trustStoreLocation === null)
+    throw missing(
+      "ssl.quorum.trustStore.location",
+      `the certificates that the AdminServer's clients are signed by, ${why}`,
+    );
+  if (settings.adminForceHttps) return;
+  if (!settings.adminPortUnification) throw missing("admin.forceHttps=true", `it, ${why} and HTTP has no certificates`);
+  warn("admin.needClientAuth keeps nobody out until admin.forceHttps=true is set: admin.portUnification allows HTTP.");
 }
 
 /**

@@ -95,6 +95,10 @@ function quorumAuthOf(settings: Settings, sections: Sections | null, place: (key
   const [learner] = section(settings.quorumLearnerSection) as [LoginModule];
   const username = learner.options.get("username") ?? "";
   const password = learner.options.get("password") ?? "";
+  if (quorumLearnerRequiresSasl && !learner.options.has("password")) {
+    const file = { file: settings.jaasFile as string, line: null };
+    throw new ConfigError(file, "password", null, `one in section ${settings.quorumLearnerSection}`);
+  }
   return {
     login: quorumLearnerRequiresSasl ? { username, password } : null,
     users,

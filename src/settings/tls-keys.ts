@@ -28,6 +28,8 @@ export interface TlsSettings {
   readonly hostnameVerification: boolean;
   /** Whether the accepting side checks it as well; null: only between servers. */
   readonly clientHostnameVerification: boolean | null;
+  /** Whether the accepting side may ask DNS for that check; otherwise the certificate must name the peer's address. */
+  readonly allowReverseDnsLookup: boolean;
   /** Whether to check certificates against the revocation lists in the trust store's file and in `crlLocation`. */
   readonly crl: boolean;
   readonly crlLocation: string | null;
@@ -64,6 +66,7 @@ const DEFAULT_TLS: TlsSettings = {
   clientAuth: "need",
   hostnameVerification: true,
   clientHostnameVerification: null,
+  allowReverseDnsLookup: false,
   crl: false,
   crlLocation: null,
   detectionTimeoutMs: 5000,
@@ -76,10 +79,11 @@ export const TLS_DEFAULTS: TransportSettings = {
   sslQuorum: false,
   portUnification: false,
   clientTls: DEFAULT_TLS,
-  quorumTls: DEFAULT_TLS,
+  quorumTls: { ...DEFAULT_TLS, allowReverseDnsLookup: true },
 };
 
-const PROTOCOLS = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
+/** The versions of TLS, oldest first. */
+export const PROTOCOLS = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
 const protocol: ValueKind<string> = {
   expected: `TLS or one of ${PROTOCOLS.join(", ")}`,
   parse: (value) => (value === "TLS" || PROTOCOLS.includes(value) ? value : undefined),
@@ -139,6 +143,7 @@ function keysOf(side: Side, prefix: string): [string, KeyRule][] {
     ["clientAuth", member(side, "clientAuth", clientAuth)],
     ["hostnameVerification", member(side, "hostnameVerification", yes)],
     ["clientHostnameVerification", member(side, "clientHostnameVerification", yes)],
+    ["allowReverseDnsLookup", member(side, "allowReverseDnsLookup", yes)],
     ["crl", member(side, "crl", yes)],
     ["handshakeDetectionTimeoutMillis", member(side, "detectionTimeoutMs", integer(1, "ms"))],
   ];

@@ -7,6 +7,7 @@ import { ConfigError, type Place } from "./config-error.ts";
 const on = (value: string) => value.toLowerCase() === "true";
 const named = (value: string) => value !== "";
 const CONTEXT = "the class of Java that it names would not decide who is trusted";
+const METRICS = "anybody could read the metrics over HTTP (the AdminServer has /metrics with admin.forceHttps)";
 
 /** By key: whether a value requests the protection, and the consequence of not having it. */
 const UNSUPPORTED: ReadonlyMap<string, readonly [asked: (value: string) => boolean, without: string]> = new Map([
@@ -15,6 +16,8 @@ const UNSUPPORTED: ReadonlyMap<string, readonly [asked: (value: string) => boole
   ["ssl.quorum.context.supplier.class", [named, CONTEXT]],
   ["ssl.authProvider", [(value) => value !== "x509", "certificates would be judged by their signatures alone"]],
   ["ssl.quorum.ocsp", [on, "revoked certificates would be accepted (ssl.quorum.crl=true checks revocation lists)"]],
+  ["metricsProvider.httpsPort", [(value) => named(value) && value !== "-1", METRICS]],
+  ["metricsProvider.ssl.need.client.auth", [on, METRICS]],
 ]);
 
 /** @throws ConfigError if the line requests protection that is not supported */
