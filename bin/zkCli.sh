@@ -1,4 +1,9 @@
 #!/usr/bin/env bash
 # The shell, with the options of Apache ZooKeeper's zkCli.sh.
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
-NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_CLIENT_HEAP")" exec "$ZOETROPE" cli "$@"
+# JVM flags may ask for TLS.
+PROPERTIES=()
+for flag in $CLIENT_JVMFLAGS $JVMFLAGS; do
+  case "$flag" in -Dzookeeper.client.secure=* | -Dzookeeper.ssl.* | -Dzoetrope.ssl.*) PROPERTIES+=("$flag") ;; esac
+done
+NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_CLIENT_HEAP")" exec "$ZOETROPE" cli "${PROPERTIES[@]}" "$@"

@@ -163,6 +163,9 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
     writeFileSync(file("client.cfg"), stores);
     const options = ["-server", `127.0.0.1:${securePort}`, "-client-configuration", file("client.cfg")];
     expect((await zoetrope("cli", ...options, "get", "/typescript")).output).toMatch(/^x$/m);
+    const env = { CLIENT_JVMFLAGS: `-Xmx1g ${stores.replace(/^(?=.)/gm, "-D")}` };
+    const { stdout } = await execa(here("../../bin/zkCli.sh"), ["-server", server.address, "whoami"], { env });
+    expect(stdout).toContain("x509: CN=ann");
   });
 
   test.skipIf(kazooPython === null)(`serves kazoo${unless(kazooPython !== null, "kazoo")}`, async () => {

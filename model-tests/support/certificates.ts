@@ -17,10 +17,12 @@ export class Authority {
   readonly name: string;
   readonly #directory: string;
 
-  constructor(directory: string, name = "authority") {
+  /** `parent`: makes this an intermediate authority; it has to be in the same directory. */
+  constructor(directory: string, name = "authority", parent?: Authority) {
     this.#directory = directory;
     this.name = name;
     const subject = ["-subj", `/CN=${name}`, "-addext", "keyUsage=critical,keyCertSign,cRLSign"];
+    if (parent !== undefined) subject.push("-CA", `${parent.name}.pem`, "-CAkey", `${parent.name}.key`);
     this.#run("req", "-x509", ...NEW_KEY, "-keyout", `${name}.key`, "-out", `${name}.pem`, "-days", "30", ...subject);
   }
 
@@ -39,6 +41,13 @@ export class Authority {
     const both = readFileSync(this.#file(`${name}.key`), "utf8") + readFileSync(this.#file(`${name}.crt`), "utf8");
     writeFileSync(this.#file(`${name}.pem`), both);
     return this.#file(`${name}.pem`);
+  }
+
+  /** Creates NAME.p12 from NAME.pem and this authority's certificate, with the password "secret"; returns its path. */
+  keyStore(name: string, ...options: readonly string[]): string {
+    const files = ["-in", `${name}.pem`, "-certfile", this.certificate, "-out", `${name}.p12`];
+    this.#run("pkcs12", "-export", ...files, "-passout", "pass:secret", ...options);
+    return this.#file(`${name}.p12`);
   }
 
   /** Creates a revocation list with these certificates; returns its path. */

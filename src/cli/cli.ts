@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { type ClientProtection, readClientConfiguration } from "../host/client-configuration.ts";
+import { systemProperties } from "../settings/properties.ts";
 import { complete } from "./cli-completion.ts";
 import { CliError } from "./cli-error.ts";
 import { Shell } from "./cli-shell.ts";
@@ -36,6 +37,7 @@ Without a command: a shell that reads commands line by line.
   -r                           accept a server that has no leader and answers only reads
   -waitforconnection           fail if no server answers within the session timeout
   -client-configuration FILE   for TLS and SASL, in the format of zkCli.sh
+  -DKEY=VALUE                  a key of that file: -Dzookeeper.client.secure=true
   --json                       print results as JSON
 
 Commands:
@@ -151,13 +153,12 @@ function parseOptions(argv: readonly string[]): CliOptions {
   let timeoutMs = 30_000;
   let readOnly = false;
   let waitForConnection = false;
-  let protection: ClientProtection = {};
+  let file: string | null = null;
+  const properties: string[] = [];
   let json = false;
-  for (let i = 0; i < argv.length; i++) {
+  let i = 0;
+  for (; argv[i]?.startsWith("-") === true; i++) {
     const option = argv[i]!;
-    if (!option.startsWith("-")) {
-      return { server, timeoutMs, readOnly, waitForConnection, protection, json, command: argv.slice(i) };
-    }
     switch (option) {
       case "-server":
         server = argumentOf(option, argv[++i]);
@@ -176,18 +177,20 @@ function parseOptions(argv: readonly string[]): CliOptions {
         waitForConnection = true;
         break;
       case "-client-configuration":
-        protection = protectionIn(argumentOf(option, argv[++i]));
+        file = argumentOf(option, argv[++i]);
         break;
       default:
-        throw new CliError(`Unrecognized option: ${option}`);
+        if (!option.startsWith("-D")) throw new CliError(`Unrecognized option: ${option}`);
+        properties.push(option);
     }
   }
-  return { server, timeoutMs, readOnly, waitForConnection, protection, json, command: [] };
+  const protection = protectionIn(file, properties);
+  return { server, timeoutMs, readOnly, waitForConnection, protection, json, command: argv.slice(i) };
 }
 
-function protectionIn(file: string): ClientProtection {
+function protectionIn(file: string | null, properties: readonly string[]): ClientProtection {
   try {
-    return readClientConfiguration(file);
+    return readClientConfiguration(file, systemProperties(properties));
   } catch (error) {
     throw new CliError((error as Error).message);
   }

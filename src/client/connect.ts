@@ -4,6 +4,7 @@ import { parseConnectString } from "./connect-string.ts";
 import { ConnectionCore } from "./connection-core.ts";
 import type { BackoffOptions, SessionCredentials } from "./connection-options.ts";
 import { diagnosticsObserver } from "./diagnostics.ts";
+import { BadArguments } from "./errors.ts";
 import type { ClientIoEffect, ClientWorld } from "./io.ts";
 import type { ClientObserver } from "./observer.ts";
 import { digestLogin, type SaslCredentials } from "./system/digest-login.ts";
@@ -46,10 +47,15 @@ const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 25, longestMs: 1000 };
 /**
  * Connects in the background; operations can be called at once.
  * @param connectString `host:port,host:port/chroot`
- * @throws BadArguments if the connect string is invalid
+ * @throws BadArguments if the connect string is invalid, or `tls` has `pfx`
  */
 export function connect(connectString: string, options: ClientOptions = {}): ZooKeeper {
   const { servers, chroot } = parseConnectString(connectString);
+  if (options.tls != null && "pfx" in options.tls && options.tls.pfx !== undefined)
+    throw new BadArguments(
+      null,
+      "With tls.pfx, Node trusts the authorities in the key store too. Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",
+    );
   const world = options.world ?? worldOf(servers) ?? worldWith(options.tls);
   const { environment } = world;
   const { sasl } = options;

@@ -5,10 +5,13 @@
  */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
-import { ConfigError } from "../settings/config-error.ts";
+import { ConfigError, type Place } from "../settings/config-error.ts";
 import { DEFAULTS, type MutableSettings, ruleFor } from "../settings/config-keys.ts";
 import { parseJaasFile } from "../settings/jaas-file.ts";
 import { parseProperties } from "../settings/properties.ts";
+import { checkRevocation } from "../settings/protection.ts";
+import { refuseUnsupportedProtection } from "../settings/unsupported-protection.ts";
+import { trueFalse } from "../settings/value-kinds.ts";
 import { StartError } from "./start-error.ts";
 import { certificateFits } from "./tls/host-names.ts";
 import { LiveContext } from "./tls/live-context.ts";
@@ -18,21 +21,41 @@ export interface ClientProtection {
   readonly sasl?: { readonly username: string; readonly password: string };
 }
 
-/** @throws ConfigError, StartError */
-export function readClientConfiguration(file: string): ClientProtection {
+const COMMAND_LINE: Place = { file: "command line", line: null };
+
+/**
+ * @param properties Java system properties. The file has precedence, and unknown ones are ignored.
+ * @throws ConfigError, StartError
+ */
+export function readClientConfiguration(
+  file: string | null,
+  properties: ReadonlyMap<string, string> = new Map(),
+): ClientProtection {
   const settings: MutableSettings = { ...DEFAULTS };
   let secure = false;
   let section = "Client";
-  for (const { key, value, line } of parseProperties(read(file))) {
-    if (key === "zookeeper.client.secure") secure = value === "true";
-    else if (key === "zookeeper.sasl.clientconfig") section = value;
+  /** Returns false for an unknown key. */
+  const take = (place: Place, key: string, value: string): boolean => {
+    refuseUnsupportedProtection(place, key, value);
+    if (key === "zookeeper.client.secure") {
+      const parsed = trueFalse.parse(value);
+      if (parsed === undefined) throw new ConfigError(place, key, value, trueFalse.expected);
+      secure = parsed;
+    } else if (key === "zookeeper.sasl.clientconfig") section = value;
     else if (key !== "zookeeper.clientCnxnSocket") {
       const rule = ruleFor(key);
-      if (rule === undefined) throw new ConfigError({ file, line }, key, value, "a setting of a client");
+      if (rule === undefined) return false;
       if (rule.apply(settings, value, DEFAULTS) === "wrong")
-        throw new ConfigError({ file, line }, key, rule.secret ? "…" : value, rule.expected);
+        throw new ConfigError(place, key, rule.secret ? "…" : value, rule.expected);
     }
-  }
+    return true;
+  };
+  for (const [key, value] of properties) take(COMMAND_LINE, key, value);
+  if (file !== null)
+    for (const { key, value, line } of parseProperties(read(file)))
+      if (!take({ file, line }, key, value)) throw new ConfigError({ file, line }, key, "…", "a setting of a client");
+  const source = file === null ? COMMAND_LINE : { file, line: null };
+  checkRevocation(settings, (key, expected) => new ConfigError(source, key, null, expected));
   const sasl = settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section);
   return { ...(secure ? { tls: tlsOptions(settings) } : {}), ...(sasl === undefined ? {} : { sasl }) };
 }
@@ -43,7 +66,7 @@ function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
   const { hostnameVerification } = clientTls;
   return {
     ...context.options,
-    ...(context.options.ca === undefined ? { ca: trustedByDefault() } : {}),
+    ...(clientTls.trustStoreLocation === null ? { ca: trustedByDefault() } : {}),
     checkServerIdentity: (host, certificate) =>
       hostnameVerification ? certificateFits(certificate, [host]) : undefined,
   };

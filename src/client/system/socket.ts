@@ -3,8 +3,8 @@ import { connect, isIP, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { ClientSocketId, ServerAddress } from "../io.ts";
 
-/** Options of Node's `tls.connect`. */
-export type TlsOptions = ConnectionOptions;
+/** Options of Node's `tls.connect`, except `pfx`: Node trusts every authority in such a key store. */
+export type TlsOptions = Omit<ConnectionOptions, "pfx">;
 
 export interface SocketListener {
   socketConnected(socket: ClientSocketId): void;
@@ -34,6 +34,8 @@ export class Sockets {
     socket.on("data", (chunk) => listener.socketData(id, chunk));
     socket.on("error", (cause) => {
       error = cause.message;
+      // Node leaves a TLS socket open after an invalid record.
+      socket.destroy();
     });
     socket.on("close", () => {
       // Destroyed sockets also emit this event, but have been removed from the map.
@@ -44,9 +46,10 @@ export class Sockets {
   #socketTo({ host, port }: ServerAddress): Socket {
     if (this.#tls === undefined) return connect({ host, port, noDelay: true });
     const servername = isIP(host) === 0 ? { servername: host } : {};
+    // The default of `rejectUnauthorized` depends on NODE_TLS_REJECT_UNAUTHORIZED.
     return process
       .getBuiltinModule("node:tls")
-      .connect({ ...servername, ...this.#tls, host, port })
+      .connect({ rejectUnauthorized: true, ...servername, ...this.#tls, host, port })
       .setNoDelay(true);
   }
 

@@ -147,7 +147,7 @@ export class HttpService {
       const https = process
         .getBuiltinModule("node:https")
         .createServer({ ...context.options, ...auth }, this.#requested);
-      context.onRenewed((options) => https.setSecureContext(options));
+      context.supply(https);
       https.timeout = 0;
       this.#https = this.#withUpgrades(https);
     }

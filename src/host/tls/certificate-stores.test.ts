@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createSecureContext, getCiphers } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../model-tests/support/certificates.ts";
+import { javaCompiler } from "../../../model-tests/support/installed.ts";
 import { DEFAULTS } from "../../settings/config-keys.ts";
 import { readCertificates } from "./certificate-stores.ts";
 import { opensslCipher } from "./cipher-suites.ts";
@@ -58,6 +59,7 @@ test.skipIf(!openssl)(
     writeFileSync(file("text"), "dataDir=/data");
     for (const [keyStoreLocation, why] of [
       [authority.certificate, "it has no private key"],
+      [file("trust.p12"), "it has no private key"],
       [file("key.pem"), "it has no certificate, only a private key"],
       [file("text"), "it is neither PEM nor PKCS#12"],
     ] as const)
@@ -66,3 +68,62 @@ test.skipIf(!openssl)(
       );
   },
 );
+
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-stores-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+test.skipIf(!openssl).each(["AES-256-CBC", "PBE-SHA1-3DES", "DES-EDE3-CBC", "NONE"])(
+  "a key store with the encryption %s gives its key and chain, and no trust",
+  (cipher) => {
+    const authority = new Authority(temporaryDirectory());
+    const pem = authority.issue("server", "/CN=server");
+    const keyStoreLocation = authority.keyStore("server", "-keypbe", cipher, "-certpbe", cipher);
+    const read = (keyStorePassword: string) =>
+      readCertificates({ ...DEFAULTS.clientTls, keyStoreLocation, keyStorePassword }, "ssl.").options;
+    const { key, cert, ca } = read("secret");
+    expect(`${key}${cert}`).toBe(readFileSync(pem, "utf8") + readFileSync(authority.certificate, "utf8"));
+    expect(ca).toEqual([]);
+    expect(() => read("guess")).toThrow("the password is wrong");
+  },
+);
+
+test.skipIf(!openssl || !javaCompiler)(
+  "in keytool's file for both stores, the chain of the key is not trusted",
+  { timeout: 30_000 },
+  () => {
+    const directory = temporaryDirectory();
+    const [own, trusted] = [new Authority(directory, "own"), new Authority(directory, "trusted")];
+    own.issue("server", "/CN=server");
+    const store = own.keyStore("server");
+    spawnSync("keytool", [
+      "-importcert",
+      "-noprompt",
+      "-file",
+      trusted.certificate,
+      "-keystore",
+      store,
+      "-storepass",
+      "secret",
+    ]);
+    const stores = {
+      keyStoreLocation: store,
+      keyStorePassword: "secret",
+      trustStoreLocation: store,
+      trustStorePassword: "secret",
+    };
+    const { options } = readCertificates({ ...DEFAULTS.clientTls, ...stores }, "ssl.");
+    createSecureContext(options);
+    expect(options.ca).toEqual([readFileSync(trusted.certificate, "utf8")]);
+  },
+);
+
+test.skipIf(!openssl)("a file for revocation lists must hold one, even if the trust store has others", () => {
+  const authority = new Authority(temporaryDirectory());
+  const trustStoreLocation = authority.revoke();
+  writeFileSync(trustStoreLocation, readFileSync(authority.certificate), { flag: "a" });
+  const settings = { ...DEFAULTS.clientTls, trustStoreLocation, crl: true, crlLocation: authority.certificate };
+  expect(() => readCertificates(settings, "ssl.")).toThrow("(zoetrope.ssl.crl.location): it holds no revocation list");
+});

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../settings/tls-keys.ts";
 import { StartError } from "../start-error.ts";
-import { certificatesInPkcs12, OldEncryptionError } from "./pkcs12-certificates.ts";
+import { identityInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
 
 export interface Certificates {
   readonly options: SecureContextOptions;
@@ -22,7 +22,7 @@ const PRIVATE_KEY = /-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----/;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g;
 
-/** @throws StartError */
+/** Only the trust store decides who is trusted; without one, nobody is. @throws StartError */
 export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Certificates {
   const files: string[] = [];
   const read = (file: string, key: string): Buffer => {
@@ -45,7 +45,8 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     settings.keyStorePasswordPath,
     `${prefix}keyStore.passwordPath`,
   );
-  const options: SecureContextOptions = passphrase === null ? {} : { passphrase };
+  // Without `ca`, Node would trust the authorities that browsers trust.
+  const options: SecureContextOptions = { ca: [], ...(passphrase === null ? {} : { passphrase }) };
   const { keyStoreLocation, trustStoreLocation, crlLocation } = settings;
   if (keyStoreLocation !== null) {
     const key = `${prefix}keyStore.location`;
@@ -54,7 +55,11 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     const lacks = whatKeyStoreLacks(bytes);
     if (lacks !== null) throw unusable(keyStoreLocation, key, lacks);
     // OpenSSL finds both the private key and the certificate chain in the same text.
-    Object.assign(options, isPem(bytes) ? { key: bytes, cert: bytes } : { pfx: bytes });
+    const identity = isPem(bytes)
+      ? { key: bytes, cert: bytes }
+      : inPkcs12(() => identityInPkcs12(bytes, passphrase ?? ""), keyStoreLocation, key);
+    if (identity === null) throw unusable(keyStoreLocation, key, "it has no private key");
+    Object.assign(options, identity);
   }
   const lists: string[] = [];
   if (trustStoreLocation !== null) {
@@ -68,7 +73,12 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
   }
   if (settings.crl) {
     const key = `${prefix}crl`;
-    if (crlLocation !== null) lists.push(...(read(crlLocation, key).toString("latin1").match(REVOCATION_LIST) ?? []));
+    if (crlLocation !== null) {
+      const locationKey = `zoetrope.${key}.location`;
+      const found = read(crlLocation, locationKey).toString("latin1").match(REVOCATION_LIST);
+      if (found === null) throw unusable(crlLocation, locationKey, "it holds no revocation list (BEGIN X509 CRL)");
+      lists.push(...found);
+    }
     if (lists.length === 0) {
       const where = `the trust store or in the file that zoetrope.${prefix}crl.location names`;
       throw new StartError(
@@ -78,6 +88,8 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     }
     options.crl = lists;
   }
+  // As in Java, a chain may end at any certificate of the trust store. OpenSSL needs the root to check revocation lists.
+  options.allowPartialTrustChain = !settings.crl;
   return { options, files };
 }
 
@@ -96,23 +108,20 @@ function whatKeyStoreLacks(bytes: Buffer): string | null {
 function trusted(bytes: Buffer, password: string, file: string, key: string): string[] {
   const certificates = isPem(bytes)
     ? (bytes.toString("latin1").match(CERTIFICATE) ?? [])
-    : inPkcs12(bytes, password, file, key);
+    : inPkcs12(() => trustedInPkcs12(bytes, password), file, key);
   if (certificates.length === 0) throw unusable(file, key, "it holds no certificate");
   return certificates;
 }
 
-function inPkcs12(bytes: Buffer, password: string, file: string, key: string): string[] {
+function inPkcs12<T>(read: () => T, file: string, key: string): T {
   try {
-    return certificatesInPkcs12(bytes, password);
+    return read();
   } catch (error) {
-    if (error instanceof OldEncryptionError)
-      throw unusable(
-        file,
-        key,
-        `it is encrypted with ${error.message}; convert it: openssl pkcs12 -legacy -nokeys -in ${file} -out truststore.pem`,
-        error,
-      );
-    throw unusable(file, key, "it is neither PEM nor PKCS#12, or the password is wrong", error);
+    const why =
+      error instanceof OldEncryptionError
+        ? `it is encrypted with ${error.message}; convert it`
+        : "the password is wrong, or it is neither PEM nor PKCS#12 in DER; other PKCS#12 files can be converted";
+    throw unusable(file, key, `${why}: openssl pkcs12 -legacy -nodes -in ${file} -out store.pem`, error);
   }
 }
 

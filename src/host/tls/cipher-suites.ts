@@ -1,10 +1,12 @@
 /** Converts names of cipher suites as used in Java (JSSE, IANA) to OpenSSL's names. */
 
-const TLS13 = /^TLS_(AES|CHACHA20)_/;
+export function isForTls13(name: string): boolean {
+  return /^TLS_(AES|CHACHA20)_/.test(name);
+}
 
 /** OpenSSL's own names are returned unchanged. */
 export function opensslCipher(name: string): string {
-  if (TLS13.test(name) || !name.startsWith("TLS_")) return name;
+  if (isForTls13(name) || !name.startsWith("TLS_")) return name;
   const [exchange, cipher] = name.slice("TLS_".length).split("_WITH_");
   if (exchange === undefined || cipher === undefined) return name;
   const algorithm = cipher

@@ -7,25 +7,34 @@ import type { PeerCertificate } from "node:tls";
 export function certificateFits(certificate: PeerCertificate, hosts: readonly string[]): Error | undefined {
   const { checkServerIdentity } = process.getBuiltinModule("node:tls");
   const asked = hosts.filter((host) => host !== "").map(withoutMapping);
-  if (asked.some((host) => checkServerIdentity(host, certificate) === undefined)) return undefined;
+  // Node would use the common name if all alternative names are addresses.
+  const hasAddress = certificate.subjectaltname?.includes("IP Address:") === true;
+  const checked = hasAddress ? { ...certificate, subject: { ...certificate.subject, CN: "" } } : certificate;
+  if (asked.some((host) => checkServerIdentity(host, checked) === undefined)) return undefined;
   const names = certificate.subjectaltname ?? `CN=${certificate.subject?.CN}`;
   return new Error(`it was made for ${names}, not for ${asked.join(" or ")}`);
 }
 
 /**
- * Host name of an address by reverse DNS; null if there is none, or if the name does not resolve to this address (as
- * Java's InetAddress.getHostName).
+ * Whether a certificate is valid for a host name that resolves to this address: the name that reverse DNS gives (as
+ * Java's InetAddress.getHostName), or one of `knownHosts`. Never rejects.
  */
-export async function nameOfAddress(address: string): Promise<string | null> {
+export function fitsNameOf(
+  address: string,
+  certificate: PeerCertificate,
+  knownHosts: readonly string[],
+): Promise<boolean> {
   const { lookup, lookupService } = process.getBuiltinModule("node:dns/promises");
   const plain = withoutMapping(address);
-  try {
-    const { hostname } = await lookupService(plain, 0);
-    const addresses = await lookup(hostname, { all: true });
-    return addresses.some((found) => withoutMapping(found.address) === plain) ? hostname : null;
-  } catch {
-    return null;
-  }
+  const confirm = async (name: string): Promise<true> => {
+    const addresses = certificateFits(certificate, [name]) === undefined ? await lookup(name, { all: true }) : [];
+    if (addresses.some((found) => withoutMapping(found.address) === plain)) return true;
+    throw new Error(`${name} is not a name of both the certificate and ${plain}.`);
+  };
+  // The first match decides, because the lookup of a server that is down may take long.
+  return Promise.any(knownHosts.map(confirm))
+    .catch(async () => confirm((await lookupService(plain, 0)).hostname))
+    .catch(() => false);
 }
 
 /** An IPv4 address that is mapped to IPv6, in its own form. */

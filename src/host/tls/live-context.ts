@@ -3,12 +3,12 @@
  * affected.
  */
 import { unwatchFile, watchFile } from "node:fs";
-import type { SecureContextOptions } from "node:tls";
+import type { SecureContext, SecureContextOptions, Server } from "node:tls";
 import type { Reporter } from "../../boundary/environment.ts";
-import type { TlsSettings } from "../../settings/tls-keys.ts";
+import { PROTOCOLS, type TlsSettings } from "../../settings/tls-keys.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
-import { opensslCipher } from "./cipher-suites.ts";
+import { isForTls13, opensslCipher } from "./cipher-suites.ts";
 
 /**
  * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it (`..data`), which a
@@ -29,7 +29,7 @@ export class LiveContext {
   readonly #settings: TlsSettings;
   readonly #prefix: TlsPrefix;
   readonly #report: Reporter;
-  readonly #renewed: ((options: SecureContextOptions) => void)[] = [];
+  readonly #servers: Server[] = [];
   #files: readonly string[] = [];
   #settling: NodeJS.Timeout | undefined;
 
@@ -41,8 +41,16 @@ export class LiveContext {
     this.options = this.#read();
   }
 
-  onRenewed(listener: (options: SecureContextOptions) => void): void {
-    this.#renewed.push(listener);
+  /** Makes a server use the present certificates, now and after each change. */
+  supply(server: Server): void {
+    this.#servers.push(server);
+    this.#configure(server);
+  }
+
+  #configure(server: Server & { _sharedCreds?: SecureContext }): void {
+    server.setSecureContext(this.options);
+    // Node's servers drop this option. Should its internals change, fewer certificates are accepted, never more.
+    if (this.options.allowPartialTrustChain === true) server._sharedCreds?.context.setAllowPartialTrustChain?.();
   }
 
   close(): void {
@@ -65,12 +73,15 @@ export class LiveContext {
       return;
     }
     this.#report({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
-    for (const tell of this.#renewed) tell(this.options);
+    for (const server of this.#servers) this.#configure(server);
   }
 
   #read(): SecureContextOptions {
     const { options, files } = readCertificates(this.#settings, this.#prefix);
-    const complete = { ...options, ...protocolsAndCiphers(this.#settings, this.#prefix) };
+    const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } = process.getBuiltinModule("node:crypto").constants;
+    // A resumed session skips the check of the certificate, and a renegotiation can replace the one that was checked.
+    const secureOptions = SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION;
+    const complete = { ...options, secureOptions, ...protocolsAndCiphers(this.#settings, this.#prefix) };
     const { createSecureContext } = process.getBuiltinModule("node:tls");
     try {
       const { context } = createSecureContext(complete);
@@ -104,27 +115,31 @@ export class LiveContext {
 /** Translates OpenSSL's error message, naming the setting to check. */
 function explained(error: Error): string {
   const { message } = error;
-  if (/mac verify failure|bad decrypt|password/i.test(message)) return "the password of the key store is wrong";
+  if (/bad decrypt|password/i.test(message)) return "the password of the key store is wrong";
   if (/key values mismatch/i.test(message))
     return "the first certificate of the key store does not belong to its private key";
-  if (/unsupported pkcs12/i.test(message))
-    return "the key store is encrypted in an old way; convert it: openssl pkcs12 -legacy -in OLD -nodes -out keystore.pem";
   return `the certificates cannot be used: ${message}`;
 }
 
 function protocolsAndCiphers(settings: TlsSettings, prefix: TlsPrefix): SecureContextOptions {
   const { protocol, enabledProtocols, cipherSuites } = settings;
   const enabled = enabledProtocols ?? (protocol === null || protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
-  const ordered = [...enabled].sort() as Protocol[];
-  const versions = { minVersion: ordered[0] as Protocol, maxVersion: ordered.at(-1) as Protocol };
-  if (cipherSuites === null) return versions;
+  if (cipherSuites === null) return versionRange(enabled);
   const { getCiphers } = process.getBuiltinModule("node:tls");
   const known = new Set(getCiphers());
-  const ciphers = cipherSuites.map(opensslCipher);
-  const usable = ciphers.filter((name) => known.has(name.toLowerCase()));
-  if (usable.length > 0) return { ...versions, ciphers: usable.join(":") };
+  const usable = cipherSuites.map(opensslCipher).filter((name) => known.has(name.toLowerCase()));
+  // If the list has no suite for TLS 1.3, Node would use that version with its default suites.
+  const versions = enabled.filter((version) => usable.some((name) => isForTls13(name) === (version === "TLSv1.3")));
+  if (versions.length > 0) return { ...versionRange(versions), ciphers: usable.join(":") };
   throw new StartError(
     "NO_CIPHER",
-    `${prefix}ciphersuites contains no cipher suite of this Node.js: ${cipherSuites.join(", ")}.`,
+    `${prefix}ciphersuites contains no cipher suite of this Node.js for ${enabled.join(" or ")}: ${cipherSuites.join(", ")}.`,
   );
+}
+
+/** Node takes a range of versions. If the list has a gap, only the versions above it are used. */
+function versionRange(enabled: readonly string[]): SecureContextOptions {
+  const newest = PROTOCOLS.findLastIndex((version) => enabled.includes(version));
+  const gap = PROTOCOLS.slice(0, newest).findLastIndex((version) => !enabled.includes(version));
+  return { minVersion: PROTOCOLS[gap + 1] as Protocol, maxVersion: PROTOCOLS[newest] as Protocol };
 }

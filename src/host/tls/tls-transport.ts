@@ -2,13 +2,13 @@
  * TLS based on Node's implementation, for ports that accept only TLS and for ports that also accept plain connections.
  */
 import type { Server, Socket } from "node:net";
-import type { PeerCertificate, SecureContextOptions, TLSSocket, Server as TlsServer } from "node:tls";
+import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Reporter } from "../../boundary/environment.ts";
 import type { TlsPeer } from "../../boundary/io.ts";
 import type { TlsSettings } from "../../settings/tls-keys.ts";
 import { lentServer, type Take } from "../shared-receive-buffer.ts";
-import { type Accepted, plain, type Transport } from "../transport.ts";
-import { certificateFits, nameOfAddress } from "./host-names.ts";
+import { type Accepted, closeOnError, plain, type Transport } from "../transport.ts";
+import { certificateFits, fitsNameOf } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
 import { isSignedByNamesake, SELF_SIGNED } from "./same-name-issuer.ts";
 
@@ -28,8 +28,8 @@ export interface TlsTransportOptions {
   readonly accepts: "tls" | "both";
   readonly connects: "tls" | "plain";
   /**
-   * Clients need a certificate for one of these hosts, or for their address or its name in DNS; null: any trusted
-   * certificate is accepted.
+   * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that resolves to it: one
+   * of these hosts, or the name from reverse DNS. null: any trusted certificate is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
   readonly report: Reporter;
@@ -70,16 +70,15 @@ export class TlsTransport implements Transport {
     const { createServer } = process.getBuiltinModule("node:tls");
     const handshakes = new Handshakes(this.#options, accepted, take);
     const tls = createServer({
-      ...serverOptions(context.options),
+      // Replaced by `supply`; the default would load the public authorities.
+      ca: [],
       requestCert: settings.clientAuth !== "none",
       // Node would refuse invalid certificates without a message; `Handshakes` checks them and reports the reason.
       rejectUnauthorized: false,
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
-      // Session resumption is disabled, because it would accept a certificate that was revoked in the meantime.
-      secureOptions: process.getBuiltinModule("node:constants").SSL_OP_NO_TICKET,
     });
     handshakes.attach(tls);
-    context.onRenewed((options) => tls.setSecureContext(serverOptions(options)));
+    context.supply(tls);
     return accepts === "both"
       ? bothServer(accepted, take, handshakes, tls, settings.detectionTimeoutMs)
       : tlsServer(handshakes, tls);
@@ -95,19 +94,16 @@ export class TlsTransport implements Transport {
       host,
       port,
       ...(isIP(host) === 0 ? { servername: host } : {}),
+      // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
+      rejectUnauthorized: true,
       checkServerIdentity: (_, certificate) =>
         settings.hostnameVerification ? certificateFits(certificate, [socket.remoteAddress ?? "", host]) : undefined,
     });
-    socket.setNoDelay(true);
+    socket.setNoDelay(true).on("error", closeOnError);
     socket.once("error", (error) => this.#failed(`${host}:${port}`, error));
     socket.once("secureConnect", ready);
     return socket.on("data", (chunk: Buffer) => take(socket, chunk));
   }
-}
-
-/** Without a trust store, no client certificate is accepted; the CAs that browsers trust must not be used for this. */
-function serverOptions(options: SecureContextOptions): SecureContextOptions {
-  return { ...options, ca: options.ca ?? [] };
 }
 
 /** The client's address for the operator. IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`. */
@@ -192,7 +188,7 @@ class Handshakes {
 
   opened(socket: Socket, limitMs?: number): void {
     this.begin(socket, limitMs);
-    socket.on("error", ignore).once("close", () => this.end(socket));
+    socket.on("error", closeOnError).once("close", () => this.end(socket));
   }
 
   /** The handshake is complete, or the connection is closed. */
@@ -214,34 +210,32 @@ class Handshakes {
   }
 
   #secure(socket: TLSSocket): void {
-    this.end(rawSocket(socket));
+    socket.on("error", closeOnError);
+    const { acceptedHosts, settings } = this.#options;
     const judged = this.#judge(socket);
-    const misfit = typeof judged === "string" ? undefined : this.#misfit(socket, []);
+    if (typeof judged === "string" || judged.certificate === null || acceptedHosts === null)
+      return this.#decide(socket, judged);
+    const address = socket.remoteAddress ?? "";
+    const certificate = socket.getPeerCertificate();
+    const misfit = certificateFits(certificate, [address]);
     if (misfit === undefined) return this.#decide(socket, judged);
-    // A server that joins by a reconfig is in no list yet.
-    void nameOfAddress(socket.remoteAddress ?? "").then((name) => {
-      const still = name === null ? misfit : this.#misfit(socket, [name]);
-      if (!socket.destroyed) this.#decide(socket, still ?? judged);
+    const refusal = `${subjectOf(certificate)} is refused: ${misfit.message}`;
+    if (!settings.allowReverseDnsLookup) return this.#decide(socket, `${refusal} (allowReverseDnsLookup=false)`);
+    // The limits for handshakes still apply during the lookup.
+    void fitsNameOf(address, certificate, acceptedHosts()).then((fits) => {
+      if (!socket.destroyed) this.#decide(socket, fits ? judged : `${refusal} or a name of this address`);
     });
   }
 
   #decide(socket: TLSSocket, judged: TlsPeer | string): void {
+    this.end(rawSocket(socket));
     if (typeof judged === "string") {
       this.#tell(socket, judged);
-      socket.on("error", ignore).destroy();
+      socket.destroy();
       return;
     }
     this.#accepted(socket, judged);
     socket.on("data", (chunk: Buffer) => this.#take(socket, chunk));
-  }
-
-  /** Why the certificate is not valid for this client's host; undefined if it is, or if this does not matter. */
-  #misfit(socket: TLSSocket, names: readonly string[]): string | undefined {
-    const { acceptedHosts } = this.#options;
-    const certificate = socket.getPeerCertificate();
-    if (acceptedHosts === null || certificate?.raw === undefined) return undefined;
-    const misfit = certificateFits(certificate, [socket.remoteAddress ?? "", ...names, ...acceptedHosts()]);
-    return misfit && `${subjectOf(certificate)} is refused: ${misfit.message}`;
   }
 
   /** The verified certificate, or the reason for a refusal. */
@@ -260,7 +254,7 @@ class Handshakes {
   #isFromNamesake(socket: TLSSocket, certificate: Buffer): boolean {
     const { ca, crl } = this.#options.context.options;
     if (String(socket.authorizationError) !== SELF_SIGNED || crl !== undefined) return false;
-    return isSignedByNamesake(certificate, (ca ?? []) as readonly string[], Date.now());
+    return isSignedByNamesake(certificate, ca as readonly string[], Date.now());
   }
 
   #refuse(socket: Socket, reason: string): void {
@@ -283,8 +277,6 @@ class Handshakes {
 function subjectOf({ subject }: PeerCertificate): string {
   return `its certificate of ${JSON.stringify(subject?.CN ?? subject)}`;
 }
-
-function ignore(): void {}
 
 /** The underlying TCP socket. */
 function rawSocket(socket: TLSSocket): Socket {

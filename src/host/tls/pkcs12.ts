@@ -1,0 +1,149 @@
+/**
+ * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a key, and it trusts
+ * every authority in a key store.
+ */
+import { DerError, DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "../../auth/der.ts";
+
+const Oid = {
+  data: "1.2.840.113549.1.7.1",
+  encryptedData: "1.2.840.113549.1.7.6",
+  keyBag: "1.2.840.113549.1.12.10.1.1",
+  encryptedKeyBag: "1.2.840.113549.1.12.10.1.2",
+  certificateBag: "1.2.840.113549.1.12.10.1.3",
+  pbes2: "1.2.840.113549.1.5.13",
+  tripleDes: "1.2.840.113549.1.12.1.3",
+  /** The attribute of keytool's `trustedCertEntry`. */
+  trustedByJava: "2.16.840.1.113894.746875.1.1",
+} as const;
+
+const HASHES: Readonly<Record<string, string>> = {
+  "1.2.840.113549.2.7": "sha1",
+  "1.2.840.113549.2.8": "sha224",
+  "1.2.840.113549.2.9": "sha256",
+  "1.2.840.113549.2.10": "sha384",
+  "1.2.840.113549.2.11": "sha512",
+};
+
+const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]>> = {
+  "1.2.840.113549.3.7": ["des-ede3-cbc", 24],
+  "2.16.840.1.101.3.4.1.2": ["aes-128-cbc", 16],
+  "2.16.840.1.101.3.4.1.22": ["aes-192-cbc", 24],
+  "2.16.840.1.101.3.4.1.42": ["aes-256-cbc", 32],
+};
+
+/** The file is encrypted with an algorithm that Node does not support, such as RC2, Java's default up to version 8. */
+export class OldEncryptionError extends Error {
+  override readonly name = "OldEncryptionError";
+}
+
+/**
+ * The certificates of a trust store in PEM. If keytool has marked some as trusted, the others only form the chain of a
+ * key, and are left out as in Java.
+ * @throws Error if the file or the password is wrong, OldEncryptionError
+ */
+export function trustedInPkcs12(file: Buffer, password: string): string[] {
+  const bags = bagsIn(file, password);
+  const marked = bags.filter(isMarkedAsTrusted);
+  return (marked.length > 0 ? marked : bags).flatMap(certificateIn);
+}
+
+/**
+ * The first private key of a key store and all certificates in PEM, beginning with the certificate of that key;
+ * null if there is no key.
+ * @throws Error if the file or the password is wrong, OldEncryptionError
+ */
+export function identityInPkcs12(file: Buffer, password: string): { key: string; cert: string } | null {
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
+  const bags = bagsIn(file, password);
+  const keyBag = bags.find((bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag);
+  if (keyBag === undefined) return null;
+  // OpenSSL checks the file's MAC.
+  process.getBuiltinModule("node:tls").createSecureContext({ pfx: file, passphrase: password, ca: [] });
+  const { content } = derChild(keyBag, 1, DerTag.context0);
+  const key = createPrivateKey({ key: content, format: "der", type: "pkcs8", passphrase: password });
+  const certificates = bags.flatMap(certificateIn);
+  const own = certificates.filter((certificate) => new X509Certificate(certificate).checkPrivateKey(key));
+  return {
+    key: key.export({ format: "pem", type: "pkcs8" }).toString(),
+    cert: [...new Set([...own, ...certificates])].join(""),
+  };
+}
+
+function bagsIn(file: Buffer, password: string): DerValue[] {
+  const safes = readDer(contentOf(derChild(readDer(file), 1)));
+  return derChildren(safes).flatMap((safe) => derChildren(readDer(contentsOf(safe, password))));
+}
+
+/** The OID with which a safe, a bag, an attribute or an algorithm begins. */
+function typeOf(value: DerValue): string {
+  return oidText(derChild(value, 0, DerTag.oid));
+}
+
+function isMarkedAsTrusted(bag: DerValue): boolean {
+  const attributes = derChildren(bag).slice(2);
+  return attributes.some((set) => derChildren(set).map(typeOf).includes(Oid.trustedByJava));
+}
+
+/** The content of a ContentInfo of type data. */
+function contentOf(info: DerValue): Buffer {
+  return derChild(derChild(info, 1, DerTag.context0), 0, DerTag.octetString).content;
+}
+
+function contentsOf(safe: DerValue, password: string): Buffer {
+  const type = typeOf(safe);
+  if (type === Oid.data) return contentOf(safe);
+  if (type !== Oid.encryptedData) throw new DerError(`Contents of type ${type} are not understood.`);
+  const encrypted = derChild(derChild(derChild(safe, 1, DerTag.context0), 0), 1);
+  const algorithm = derChild(encrypted, 1);
+  const decipher = typeOf(algorithm) === Oid.tripleDes ? tripleDes(algorithm, password) : pbes2(algorithm, password);
+  return Buffer.concat([decipher.update(derChild(encrypted, 2).content), decipher.final()]);
+}
+
+/** PBES2 with PBKDF2 (RFC 8018). */
+function pbes2(algorithm: DerValue, password: string) {
+  if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("RC2 or another old cipher");
+  const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
+  const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [DerValue, DerValue, ...DerValue[]];
+  const pseudoRandom = options.find(({ tag }) => tag === DerTag.sequence);
+  const hash = pseudoRandom === undefined ? "sha1" : HASHES[oidText(derChild(pseudoRandom, 0))];
+  const cipher = CIPHERS[oidText(derChild(scheme, 0))];
+  if (hash === undefined || cipher === undefined) throw new OldEncryptionError("an unusual cipher");
+  const { createDecipheriv, pbkdf2Sync } = process.getBuiltinModule("node:crypto");
+  const [name, keyBytes] = cipher;
+  const rounds = iterations.content.readUIntBE(0, iterations.content.length);
+  const key = pbkdf2Sync(password, salt.content, rounds, keyBytes, hash);
+  return createDecipheriv(name, key, derChild(scheme, 1).content);
+}
+
+const SHA1_BLOCK_BYTES = 64;
+
+/** pbeWithSHAAnd3-KeyTripleDES-CBC, with the key derivation of RFC 7292, appendix B.2. */
+function tripleDes(algorithm: DerValue, password: string) {
+  const { createDecipheriv, createHash } = process.getBuiltinModule("node:crypto");
+  const [salt, iterations] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
+  const rounds = iterations.content.readUIntBE(0, iterations.content.length);
+  const inBlocks = (bytes: Buffer) =>
+    Buffer.alloc(Math.ceil(bytes.length / SHA1_BLOCK_BYTES) * SHA1_BLOCK_BYTES, bytes);
+  const input = Buffer.concat([salt.content, Buffer.from(`${password}\0`, "utf16le").swap16()].map(inBlocks));
+  const derive = (purpose: "key" | "iv"): Buffer => {
+    let bytes: Buffer = Buffer.concat([Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2), input]);
+    for (let round = 0; round < rounds; round++) bytes = createHash("sha1").update(bytes).digest();
+    return bytes;
+  };
+  const iv = derive("iv").subarray(0, 8);
+  const first = derive("key");
+  // The key is longer than one hash. For the second, the first hash plus 1 is added to each block of the input.
+  for (let block = 0; block < input.length; block += SHA1_BLOCK_BYTES)
+    for (let at = SHA1_BLOCK_BYTES - 1, sum = 1; at >= 0; at--, sum >>= 8) {
+      sum += input[block + at]! + first[at % first.length]!;
+      input[block + at] = sum & 0xff;
+    }
+  return createDecipheriv("des-ede3-cbc", Buffer.concat([first, derive("key")], 24), iv);
+}
+
+function certificateIn(bag: DerValue): string[] {
+  if (typeOf(bag) !== Oid.certificateBag) return [];
+  const certificate = derChild(derChild(derChild(bag, 1, DerTag.context0), 0), 1, DerTag.context0);
+  const base64 = derChild(certificate, 0, DerTag.octetString).content.toString("base64");
+  return [`-----BEGIN CERTIFICATE-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`];
+}
