@@ -9,6 +9,8 @@ const { crc32 } = require("node:zlib");
 
 /** Bytes before the cached code: checksums of the source (of which V8 checks only the length) and of the code. */
 const HEAD_BYTES = 8;
+/** Start of the source's checksum. V8 accepts the cache of another Node.js with the same V8, and then crashes. */
+const RUNTIME = crc32(`${process.version} ${process.arch}`);
 
 /** Exports and script by file. */
 const loaded = new Map();
@@ -31,7 +33,7 @@ function compiledCode(file, source) {
   try {
     const kept = readFileSync(nameFor(file));
     const code = kept.subarray(HEAD_BYTES);
-    if (kept.readUInt32BE(0) === crc32(source) && kept.readUInt32BE(4) === crc32(code)) return code;
+    if (kept.readUInt32BE(0) === crc32(source, RUNTIME) && kept.readUInt32BE(4) === crc32(code)) return code;
   } catch {
     // The cache is missing or incomplete.
   }
@@ -43,7 +45,7 @@ function keepCompiledCode() {
   for (const [file, { source, script }] of loaded) {
     const code = script.createCachedData();
     const head = Buffer.alloc(HEAD_BYTES);
-    head.writeUInt32BE(crc32(source), 0);
+    head.writeUInt32BE(crc32(source, RUNTIME), 0);
     head.writeUInt32BE(crc32(code), 4);
     const unfinished = `${nameFor(file)}.tmp`;
     writeFileSync(unfinished, Buffer.concat([head, code]));

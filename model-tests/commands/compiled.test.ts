@@ -56,3 +56,17 @@ test("compiled code that is damaged, truncated or made with other flags is ignor
   writeFileSync(`${file}.compiled`, whole);
   expect(answer({ flags: ["--max-semi-space-size=2"] })).toBe("41");
 });
+
+test("compiled code of another Node.js is not given to V8, which would accept it", () => {
+  answer({ keep: true });
+  const isUsedBy = (version: string): string => {
+    const script = `Object.defineProperty(process, "version", { value: "${version}" });
+      const vm = require("node:vm");
+      vm.Script = class extends vm.Script {
+        constructor(source, options) { super(source, options); process.stdout.write(String(!!options.cachedData)); }
+      };
+      require(${JSON.stringify(COMPILED)}).load(${JSON.stringify(join(directory, "other.js"))});`;
+    return execFileSync(process.execPath, ["-e", script], { encoding: "utf8" });
+  };
+  expect([isUsedBy(process.version), isUsedBy("v20.0.0")]).toEqual(["true", "false"]);
+});
