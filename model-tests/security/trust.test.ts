@@ -5,6 +5,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "
 import { type AddressInfo, connect as connectPlain, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Duplex } from "node:stream";
 import { connect, createServer, type SecureContextOptions } from "node:tls";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ListenPort } from "../../src/boundary/io.ts";
@@ -114,15 +115,17 @@ const connecting =
       const socket: Socket = transport(to, settings).connect(HOST, port, () => socket.end("hello"), ignore);
     });
 
-const adminServer: Admits = async (settings, other) => {
+function openAdminServer(settings: Settings): Promise<number> {
   const { config } = parseConfig(`dataDir=d\n${lines("ssl.quorum.", settings)}`, "zoo.cfg");
   const context = new LiveContext(config.quorumTls, "ssl.quorum.", ignore);
   context.close();
   const https = { context, required: true, needsCertificate: true };
   const service = new HttpService({ host: HOST, port: 0, idleTimeoutMs: 5000, routes: [], https, failed: ignore });
   onTestFinished(() => service.close());
-  return isAnswered(await service.open(), other);
-};
+  return service.open();
+}
+
+const adminServer: Admits = async (settings, other) => isAnswered(await openAdminServer(settings), other);
 
 function clientConfiguration(text: string) {
   writeFileSync(file("client.cfg"), text);
@@ -281,6 +284,24 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     const outcome = await new Promise((resolve) => second.on("error", resolve).renegotiate({}, resolve));
     expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
   }, 20_000);
+
+  // Without a listener the error is uncaught on Node 20.19, which fails the run.
+  test("an invalid record after CONNECT does not end the AdminServer", async () => {
+    const port = await openAdminServer({});
+    const raw = connectPlain(port, HOST).on("error", ignore);
+    let suffix = Buffer.alloc(0);
+    const carrier = new Duplex({
+      read: ignore,
+      write: (chunk, _, done) => raw.write(Buffer.concat([chunk, suffix]), done),
+    });
+    raw.on("data", (chunk) => carrier.push(chunk));
+    const socket = connect({ socket: carrier, rejectUnauthorized: false, ...peer("good", { maxVersion: "TLSv1.2" }) });
+    await once(socket.on("error", ignore), "secureConnect");
+    suffix = BAD_RECORD;
+    socket.write("CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n");
+    await new Promise((closed) => raw.on("close", closed));
+    expect(await isAnswered(port, peer("good"))).toBe(true);
+  });
 
   test("an invalid record during the reverse lookup closes only its connection", async () => {
     const port = await echoing("election", {});

@@ -10,6 +10,7 @@ import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LiveContext } from "../tls/live-context.ts";
+import { closeOnError } from "../transport.ts";
 
 export interface HttpAnswer {
   /** HTTP status; default 200. */
@@ -148,6 +149,8 @@ export class HttpService {
         .getBuiltinModule("node:https")
         .createServer({ ...context.options, ...auth }, this.#requested);
       context.supply(https);
+      // Node removes its own listener when a request says CONNECT.
+      https.on("secureConnection", (secure) => secure.on("error", closeOnError));
       https.timeout = 0;
       this.#https = this.#withUpgrades(https);
     }
