@@ -284,7 +284,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     story:
       "The client connects to a server with older data than it has already seen, which answers without waiting for a move.",
     killer: "ZxidNeverFalls",
-    depth: 15,
+    depth: 18,
     rules: {
       revalidation: "own tree",
       send: (hex) => (isConnectRequest(hex) ? patched(hex, SEEN_AT, "0000000000000000") : hex),
