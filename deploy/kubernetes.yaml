@@ -50,6 +50,9 @@ spec:
               "export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 )); exec /docker-entrypoint.sh zkServer.sh start-foreground",
             ]
           env:
+            # The log must be on the persistent volume too; the image would put it into /datalog.
+            - name: ZOO_DATA_LOG_DIR
+              value: /data
             - name: ZOO_SERVERS
               value: >-
                 server.1=zoetrope-0.zoetrope-servers:2888:3888;2181

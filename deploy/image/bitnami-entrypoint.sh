@@ -5,7 +5,8 @@ set -e
 base="${BITNAMI_ROOT_DIR:-/opt/bitnami}/zookeeper"
 volume="${BITNAMI_VOLUME_DIR:-/bitnami}/zookeeper"
 config="${ZOO_CONF_FILE:-$base/conf/zoo.cfg}"
-data="${ZOO_DATA_DIR:-$volume/data}"
+# As in Bitnami's image, ZOO_DATA_DIR does not move the data off the volume. It is set for the other entry point.
+data="$volume/data"
 
 # A secret may be in a file: NAME_FILE.
 for name in $(compgen -e); do

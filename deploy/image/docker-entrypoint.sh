@@ -2,6 +2,7 @@
 # Entry point with the variables of the official ZooKeeper image: writes zoo.cfg and myid where they are missing, then runs the command.
 set -e
 
+export ZOO_DATA_LOG_DIR="${ZOO_DATA_LOG_DIR:-/datalog}"
 user="${ZOO_USER:-zookeeper}"
 if [ "$1" = zkServer.sh ] && [ "$(id -u)" = 0 ] && [ "$user" != root ]; then
   chown -R "$user" "$ZOO_DATA_DIR" "$ZOO_DATA_LOG_DIR" "$ZOO_LOG_DIR" "$ZOO_CONF_DIR"
@@ -10,6 +11,8 @@ fi
 
 config="$ZOO_CONF_DIR/zoo.cfg"
 if [ ! -f "$config" ]; then
+  # ZOO_CFG_EXTRA may contain passwords.
+  (umask 027 && : >"$config")
   {
     echo "dataDir=$ZOO_DATA_DIR"
     echo "dataLogDir=$ZOO_DATA_LOG_DIR"

@@ -24,6 +24,12 @@ function laidOut(): string {
   return root;
 }
 
+/** The paths that the Containerfile sets, below `root`. */
+function imageVariables(root: string): Record<string, string> {
+  const line = /^ENV .*/m.exec(readFileSync(inCheckout("deploy/Containerfile"), "utf8"))![0];
+  return Object.fromEntries([...line.matchAll(/(\w+)=(\S+)/g)].map(([, name, path]) => [name, root + path]));
+}
+
 interface Container {
   readonly root: string;
   readonly env: Readonly<Record<string, string>>;
@@ -94,6 +100,7 @@ test("Bitnami's chart: its entry point, its health check", { timeout: 60_000 }, 
   const root = laidOut();
   const [port, admin] = await freePorts(2);
   const env = {
+    ...imageVariables(root),
     BITNAMI_ROOT_DIR: join(root, "opt/bitnami"),
     BITNAMI_VOLUME_DIR: join(root, "bitnami"),
     ALLOW_ANONYMOUS_LOGIN: "yes",
@@ -111,6 +118,8 @@ test("Bitnami's chart: its entry point, its health check", { timeout: 60_000 }, 
   // The health check succeeds before the server has read its data.
   const readiness = async () => (await fetch(`http://127.0.0.1:${admin}/readyz`)).text();
   await expect.poll(readiness).toMatch(/^ok: in state standalone/);
+  const config = readFileSync(join(root, "opt/bitnami/zookeeper/conf/zoo.cfg"), "utf8");
+  expect(config.match(/^data.*/gm)).toEqual([`dataDir=${root}/bitnami/zookeeper/data`]);
   const locked = await execa(join(root, "entrypoint.sh"), ["true"], {
     reject: false,
     env: { ...env, ALLOW_ANONYMOUS_LOGIN: "" },
@@ -133,4 +142,14 @@ test("Stackable's operator: its command line and its probe", { timeout: 60_000 }
     file,
   ]);
   await healthy(`exec 3<>/dev/tcp/127.0.0.1/${port} && echo srvr >&3 && grep '^Mode: ' <&3`, log);
+});
+
+test("the Kubernetes manifest keeps snapshots and log on its volume", { timeout: 60_000 }, async () => {
+  const root = laidOut();
+  const manifest = readFileSync(inCheckout("deploy/kubernetes.yaml"), "utf8");
+  const env = imageVariables(root);
+  for (const [, name, path] of manifest.matchAll(/name: (\w+)\s+value: (\/\S+)/g)) env[name!] = root + path;
+  await execa(join(root, "docker-entrypoint.sh"), ["true"], { env });
+  const volume = root + /mountPath: (\S+)/.exec(manifest)![1];
+  expect(readFileSync(join(root, "conf/zoo.cfg"), "utf8")).toContain(`dataDir=${volume}\ndataLogDir=${volume}\n`);
 });
