@@ -102,6 +102,25 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
   ]);
 });
 
+test("a list with which a server would not start is refused", async () => {
+  const world = await startWorld(2);
+  const zk = clientOf(world, 2);
+  for (const [lines, reason] of [
+    ["server.4=s4:2888:3888|t4:2888:3888;2181", "multiAddress.enabled"],
+    ["server.4=s4:2888:2888;2181", "two different ports"],
+    ["server.4=s4:2888:3888;3888", "another port than server.4"],
+    ["server.4=s\\t4:2888:3888;2181", "backslash"],
+    [member(257), "multiple of 256"],
+    ["group.1=1:2", "every participant in a group"],
+    ["group.1=1:2:3,group.2=3", "each server in one group"],
+    ["group.1=1:2:3:4", "there is no server.4"],
+  ] as const) {
+    const asked = zk.reconfig({ members: [member(1), member(2), member(3), lines] });
+    expect(await world.get(asked.catch((error: Error) => error.name)), lines).toBe("BadArguments");
+    expect(world.reports.at(-1)?.report.data?.["reason"]).toContain(reason);
+  }
+});
+
 test("a client that may not change the list cannot fill the leader's log with refusals", async () => {
   const world = new World({ seed: 2, servers: 3, ...OPTIONS, config: "reconfigEnabled=true" });
   world.start();

@@ -31,6 +31,12 @@ export class DecidingLists {
     this.#lists = parseLists(note) ?? [];
   }
 
+  /** A reconfig to this list may have been committed. Without a note, the operator has given up all earlier lists. */
+  mayDecide(list: QuorumConfig): void {
+    if (this.#lists.length > 0 && !this.#lists.some((known) => isSame(known, list)))
+      this.#lists = [...this.#lists, list];
+  }
+
   /** This server leads and needs a quorum of each list to accept its history. */
   proposed(own: QuorumConfig): void {
     this.#lists = [own, ...this.besides(own)];

@@ -3,11 +3,11 @@
  * because it can change while the server runs; charts are notified of changes by an event.
  */
 import { isVoter, type QuorumConfig } from "../../spec/quorum.ts";
-import type { ServerId, Zxid } from "../../spec/vocabulary.ts";
+import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import { STANDALONE_NOTE } from "../storage/storage-facts.ts";
 import { AddressBook } from "./address-book.ts";
 import { DecidingLists } from "./deciding-lists.ts";
-import { type Membership, membershipText, parseMembership, quorumOf } from "./membership.ts";
+import { differences, type Membership, membershipText, parseMembership, quorumOf } from "./membership.ts";
 import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
 
 /** The state as plain data, which the model checker stores between steps instead of the object. */
@@ -19,10 +19,26 @@ export interface MembershipState {
   readonly quorum: QuorumConfig;
 }
 
+/** What the host knows about the time when this server last served. */
+export interface ListHistory {
+  /** Whether the operator has changed the configured list since then; true if that is unknown. */
+  readonly edited: boolean;
+  /** Version of the list that was in force; 0 if unknown. */
+  readonly lastVersion: number;
+}
+
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
-  /** From zoo.cfg or its dynamicConfigFile. */
-  readonly #listed: Membership;
+  /** From zoo.cfg or its dynamicConfigFile; later the list of the last established epoch. */
+  #listed: Membership;
+  /** Whether the configured list is edited, until the data is loaded. */
+  #edited = false;
+  /** Reconfigs with a lower version were replaced by a later list or by the operator. */
+  #minVersion = 0;
+  /** The list of a reconfig that the operator's list replaces, and that never was in force here. */
+  #unfinished: QuorumConfig | null = null;
+  /** Whether the configured list contradicts a reconfig in the history without having a higher version. */
+  #needsVersion = false;
   /** The list of a reconfig that is proposed but not committed. Until then, a quorum of this list is needed as well. */
   #proposed: QuorumConfig | null = null;
   readonly #deciding: DecidingLists;
@@ -49,6 +65,12 @@ export class EnsembleMembership {
     this.#own = quorumOf(current);
     this.#quorum = this.#own;
     this.#text = membershipText(current);
+  }
+
+  /** To be called before the data is loaded. */
+  remember({ edited, lastVersion }: ListHistory): void {
+    this.#edited = edited;
+    this.#minVersion = lastVersion;
   }
 
   get state(): MembershipState {
@@ -92,6 +114,7 @@ export class EnsembleMembership {
   recovered(note: string | null): void {
     this.#standaloneHistory = note === STANDALONE_NOTE;
     this.#deciding.recovered(note);
+    if (this.#unfinished !== null) this.#deciding.mayDecide(this.#unfinished);
     this.#update();
   }
 
@@ -145,19 +168,40 @@ export class EnsembleMembership {
     return this.#deciding.note;
   }
 
-  /** The tree was loaded, with the list of the last reconfig; null if there was none. */
-  reloaded(text: string | null): void {
-    const found = text === null ? null : parseMembership(text);
-    this.#take(found !== null && found.version > this.#listed.version ? found : this.#listed);
+  /**
+   * The tree was loaded. Its list is used only if a reconfig made it after the configured list was written.
+   * @param text the list in the tree, or null
+   * @param logged the list of a later reconfig that is logged and not applied, or null
+   */
+  reloaded(text: string | null, logged: string | null = null): void {
+    const listed = this.#listed;
+    const found = reconfigIn(text);
+    const last = reconfigIn(logged) ?? found;
+    const isOther = last !== null && membershipText({ ...last, version: listed.version }) !== membershipText(listed);
+    if (this.#edited && isOther) {
+      if (last.version > Math.max(this.#minVersion, listed.version)) this.#unfinished = quorumOf(last);
+      this.#minVersion = Math.max(this.#minVersion, last.version + 1);
+    }
+    this.#edited = false;
+    if (found !== null && found.version > listed.version && found.version >= this.#minVersion) this.#take(found);
+    else {
+      this.#take(listed);
+      this.#needsVersion = isOther && last.version >= listed.version && differences(last, listed).length > 0;
+    }
     this.#update();
+  }
+
+  /** Whether the list of this reconfig was replaced, so that its txn changes nothing when it is applied. */
+  isReplaced(text: string): boolean {
+    return (parseMembership(text)?.version ?? 0) < Math.max(this.#minVersion, this.#current.version);
   }
 
   /**
    * The first epoch of a list from a file gives the list a version, so that it has precedence over all other lists from
-   * files.
+   * files and over earlier reconfigs.
    */
   establish(version: Zxid): void {
-    if (this.#current.version === 0) this.#take({ ...this.#current, version });
+    if (this.#current.version === 0 || this.#needsVersion) this.#take({ ...this.#current, version });
   }
 
   /** A learner adopts its leader's list if that is newer. */
@@ -168,6 +212,7 @@ export class EnsembleMembership {
 
   #take(next: Membership): void {
     this.#proposed = null;
+    this.#needsVersion = false;
     this.#current = next;
     this.#own = quorumOf(next);
     this.#text = membershipText(next);
@@ -175,6 +220,8 @@ export class EnsembleMembership {
 
   /** The epoch is established. @returns the new note, or null if it has not changed */
   established(): string | null {
+    this.#listed = this.#current;
+    this.#unfinished = null;
     const changed = this.#deciding.established();
     this.#update();
     return changed ? this.#deciding.note : null;
@@ -187,4 +234,10 @@ export class EnsembleMembership {
     this.#quorum = quorum;
     this.#changed(quorum);
   }
+}
+
+/** null unless a txn has made this list. A version at the start of an epoch marks a copy of some server's file. */
+function reconfigIn(text: string | null): Membership | null {
+  const list = text === null ? null : parseMembership(text);
+  return list !== null && counterOf(list.version as Zxid) > 0 ? list : null;
 }

@@ -1,6 +1,6 @@
 /**
  * Applies a client's reconfig request to the present list (PrepRequestProcessor, QuorumPeerConfig.parseDynamicConfig).
- * The leader checks separately whether a quorum of the new list is up to date.
+ * The leader checks separately whether servers can start with the new list, and whether a quorum of it is up to date.
  */
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -36,7 +36,6 @@ export function reconfigured(
     return badArguments(`it has more than ${MAX_LIST_CHARACTERS} characters`);
   const next = ask.newMembers === null ? incremental(current, ask) : wholeList(ask.newMembers);
   if ("err" in next) return next;
-  if (hasSharedPort(next.servers)) return badArguments("a server has the same port for the quorum and for elections");
   const voters = next.servers.filter((server) => server.kind === "participant").length;
   if (voters === 0) return badArguments("no voter would be left");
   if (voters === 1 && rules.standaloneEnabled)
@@ -88,9 +87,6 @@ function partsOf(text: string | null): string[] {
     .map((part) => part.trim())
     .filter((part) => part !== "");
 }
-
-const hasSharedPort = (servers: readonly ServerSpec[]): boolean =>
-  servers.flatMap(endpointsOf).some(({ quorumPort, electionPort }) => quorumPort === electionPort);
 
 /** Loopback and "all addresses" can refer to different machines, so they are not compared. */
 function addressesOf(server: ServerSpec): string[] {

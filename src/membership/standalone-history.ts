@@ -9,15 +9,23 @@ import { parseLists } from "./deciding-lists.ts";
  * A server that belonged to an ensemble may lack writes that the others have acknowledged. @returns why it must not run
  * standalone, or null
  */
-export function refusalToRunStandalone(note: string | null): string | null {
+export function refusalToRunStandalone(note: string | null, dataDir: string): string | null {
   const voters = (parseLists(note) ?? []).flatMap((list) => votersOf(list));
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
   if (members.length < 2) return null;
   return (
     `this directory belongs to an ensemble of the servers ${members.join(", ")}; alone, this server may lack ` +
-    "writes that the others acknowledged. Start it with its server list again, or, to continue with the data that it has, remove " +
-    "currentEpoch and acceptedEpoch from its version-2 directory"
+    "writes that the others acknowledged. Start it with its server list again, or, to continue with the data that it has, run: " +
+    forgetListsCommand(dataDir)
   );
+}
+
+/**
+ * The command after which only the configured list counts. Recovery takes the epoch from the log; `acceptedEpoch` stays,
+ * so that no epoch is used twice.
+ */
+export function forgetListsCommand(dataDir: string): string {
+  return `rm ${dataDir}/version-2/currentEpoch`;
 }
 
 /** Message for a server whose standalone history would be replaced by that of a leader. */

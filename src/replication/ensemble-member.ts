@@ -6,7 +6,7 @@ import { canLead, type QuorumConfig } from "../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../boundary/environment.ts";
 import type { Effects, ListenPort } from "../boundary/io.ts";
-import { EnsembleMembership } from "../membership/ensemble-membership.ts";
+import { EnsembleMembership, type ListHistory } from "../membership/ensemble-membership.ts";
 import { bracketed, type ServerSpec } from "../membership/server-address.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { decodeTxn, typeOfEntry } from "../protocol/txn.ts";
@@ -51,6 +51,7 @@ export interface EnsembleMemberOptions {
   newSocket(owner: "election" | "leader"): number;
   /** Called when a new list of servers takes effect (`reconfigEnabled`). */
   membershipChanged(list: string): void;
+  readonly listHistory: ListHistory | undefined;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every chart step, for the trace. */
   readonly stepped: ChartSteps;
@@ -89,6 +90,7 @@ export class EnsembleMember {
     this.#options = options;
     const { config } = options;
     this.membership = new EnsembleMembership(membershipOf(config), (quorum) => this.#reconfiguration.decidedBy(quorum));
+    if (options.listHistory !== undefined) this.membership.remember(options.listHistory);
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
     this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this });

@@ -1,18 +1,19 @@
 /**
  * Membership changes while the ensemble is running (`reconfigEnabled`; Leader.java, QuorumPeer.processReconfig). The
  * list is stored in a znode. Its txn is proposed like any other, needs a quorum of both the old and the new list, and
- * takes effect when it is committed. After a restart, a server finds its list in the tree;
+ * takes effect when it is committed. After a restart, a server finds its list in the tree, unless the operator
+ * has edited the configured one;
  * `src/membership/deciding-lists.ts` handles changes that were interrupted by a crash.
  */
 import { isVoter, type QuorumConfig } from "../../spec/quorum.ts";
 import { type Epoch, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../boundary/environment.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
-import { membershipText, parseMembership, quorumOf } from "../membership/membership.ts";
+import { differences, type Membership, membershipText, parseMembership, quorumOf } from "../membership/membership.ts";
 import { type ReconfigAsk, type Refusal, reconfigured } from "../membership/reconfiguration.ts";
-import { refusalToRunStandalone } from "../membership/standalone-history.ts";
+import { forgetListsCommand, refusalToRunStandalone } from "../membership/standalone-history.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import type { ServerConfig } from "../settings/config.ts";
+import { type ListSettings, problemOfList, type ServerConfig } from "../settings/config.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Database } from "../tree/database.ts";
 import type { ElectionRole } from "./election-role.ts";
@@ -23,7 +24,8 @@ import type { Replica } from "./replica.ts";
 import type { RoleMembership } from "./role-world.ts";
 
 export interface LiveReconfigurationOptions {
-  readonly config: Pick<ServerConfig, "serverId" | "peerType" | "standalone" | "standaloneEnabled" | "reconfigEnabled">;
+  readonly config: Pick<ServerConfig, "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"> &
+    ListSettings;
   readonly storage: Pick<Storage, "writeNote">;
   readonly replica: Pick<Replica, "reconfigured"> & {
     readonly database: Pick<Database, "configText" | "setConfigText">;
@@ -56,10 +58,13 @@ export class LiveReconfiguration {
   readonly #enabled: boolean;
   /** The list that was last passed to `membershipChanged`. */
   #reportedList = "";
+  /** The list in the configuration; null once it has been compared with the data. */
+  #configured: Membership | null;
 
   constructor(options: LiveReconfigurationOptions) {
     this.#options = options;
     const { config, replica } = options;
+    this.#configured = options.membership.current;
     this.#enabled = config.reconfigEnabled && !config.standalone;
     if (this.#enabled) replica.reconfigured = (list) => this.#activated(list);
   }
@@ -102,9 +107,10 @@ export class LiveReconfiguration {
     const { config, storage, membership, member } = this.#options;
     return {
       recovered: (note) => {
-        if (config.standalone) return refusalToRunStandalone(note);
+        if (config.standalone) return refusalToRunStandalone(note, config.dataDir);
         membership.recovered(note);
         this.#awaitsCommit();
+        this.#reportStoredLists();
         return null;
       },
       noteFor: (role) => {
@@ -113,7 +119,7 @@ export class LiveReconfiguration {
       },
       follows: (text) => {
         membership.follows(text);
-        if (this.#enabled) membership.adopt(text);
+        if (this.#enabled) this.#adopt(text);
       },
       established: (epoch) => {
         this.#established();
@@ -146,10 +152,37 @@ export class LiveReconfiguration {
     const { config, membership, replica, member } = this.#options;
     if (config.standalone) return;
     if (this.#enabled) {
-      membership.reloaded(replica.database.configText);
+      membership.reloaded(replica.database.configText, member.uncommittedList);
       member.ports.update();
     }
     this.#writeConfigNode();
+  }
+
+  /** Tells the operator at the start if the configured list does not decide alone, and how to change that. */
+  #reportStoredLists(): void {
+    const { config, membership, report } = this.#options;
+    if (this.#configured === null) return;
+    const found = differences(membership.current, this.#configured);
+    this.#configured = null;
+    const facts = (membership.quorum.also ?? []).map(
+      ({ voters }) =>
+        `A leader also needs a quorum of the servers ${voters.join(", ")}, which may have acknowledged writes.`,
+    );
+    if (found.length > 0) facts.unshift(`A reconfig has replaced the configured server list: ${found.join("; ")}.`);
+    if (facts.length === 0) return;
+    const advice =
+      "This is normal after a change of the members. To use only the configured list, at the risk of losing writes that only " +
+      "other servers have, stop this server and run:";
+    report({ level: "warn", message: `${facts.join(" ")} ${advice} ${forgetListsCommand(config.dataDir)}` });
+  }
+
+  #adopt(newLeaderText: string): void {
+    const { membership, report } = this.#options;
+    const before = membership.current;
+    membership.adopt(newLeaderText);
+    const found = differences(membership.current, before).join("; ");
+    const message = `the leader's server list replaces this server's: ${found}. Use reconfig to change the list of a running ensemble`;
+    if (found !== "") report({ level: "warn", message });
   }
 
   #leads(epoch: Epoch): void {
@@ -198,12 +231,15 @@ export class LiveReconfiguration {
     if (membership.changing) return ErrorCode.RECONFIGINPROGRESS;
     const next = reconfigured(membership.current, ask, config);
     if ("err" in next) return refuse(next);
+    const text = membershipText({ ...next, version: zxid });
+    const problem = problemOfList(text, config);
+    if (problem !== null) return refuse({ err: ErrorCode.BADARGUMENTS, reason: problem });
     if (member.roles.leader?.isFollowedBy(quorumOf(next)) !== true)
       return refuse({
         err: ErrorCode.NEWCONFIGNOQUORUM,
         reason: "too few servers of the new list follow this leader and are in step",
       });
-    return membershipText({ ...next, version: zxid });
+    return text;
   }
 
   /**
@@ -213,12 +249,13 @@ export class LiveReconfiguration {
   #awaitsCommit(): void {
     const { membership, member } = this.#options;
     const list = this.#enabled ? member.uncommittedList : null;
-    const next = list === null ? null : parseMembership(list);
+    const next = list === null || membership.isReplaced(list) ? null : parseMembership(list);
     if (next !== null && next.version > membership.current.version) membership.propose(next);
   }
 
   #activated(list: string): void {
     const { membership, member, storage, report, config } = this.#options;
+    if (membership.isReplaced(list)) return this.#writeConfigNode();
     // After an election, the txns that the last role logged are applied; the next leader decides whether they are committed.
     const { appliesUncommitted } = member;
     // A leader's initial history is committed when its epoch is established, and not before.

@@ -9,6 +9,7 @@
 import type { Cryptography } from "../boundary/cryptography.ts";
 import type { Environment, Report, Reporter } from "../boundary/environment.ts";
 import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../boundary/io.ts";
+import type { ListHistory } from "../membership/ensemble-membership.ts";
 import { FourLetterWords } from "../operator/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "../operator/view.ts";
 import { CommittedLog } from "../replication/committed-log.ts";
@@ -39,6 +40,8 @@ export interface ServerOptions {
   readonly audited?: (event: AuditEvent) => void;
   /** Called with each list of servers that takes effect (`reconfigEnabled`), in the format of /zookeeper/config. */
   readonly membershipChanged?: (list: string) => void;
+  /** Default: the list in the configuration was never edited. */
+  readonly listHistory?: ListHistory;
   /** Called with the lines of the trace (runtime/tracer.ts), complete and in order. */
   readonly traced?: (line: string) => void;
 }
@@ -157,6 +160,7 @@ export class Server implements OperatedServer {
         this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
       },
       newSocket: (owner) => this.#newSocket(owner),
+      listHistory: options.listHistory,
       membershipChanged: options.membershipChanged ?? (() => {}),
       unexpected: (chart, state, event) => {
         this.counters.unexpectedEvents++;

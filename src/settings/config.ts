@@ -5,7 +5,8 @@
  * Pure: `src/host` reads the files.
  */
 import type { LearnerKind, ServerId } from "../../spec/vocabulary.ts";
-import type { ServerSpec } from "../membership/server-address.ts";
+import { MAX_LIST_CHARACTERS } from "../membership/membership.ts";
+import { endpointsOf, type ServerSpec } from "../membership/server-address.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { DEFAULTS, isApacheOnly, type MutableSettings, ruleFor, type Settings } from "./config-keys.ts";
 import type { KeyRule } from "./key-rule.ts";
@@ -201,8 +202,47 @@ export function parseConfig(
       throw new ConfigError(draft.place("dynamicConfigFile"), "dynamicConfigFile", dynamicConfigFile, expected);
     }
   }
-  draft.warnings.push(...draft.list.check(draft.settings.extendedTypesEnabled));
+  checkList(draft);
   return { config: complete(draft, readFile), warnings: draft.warnings };
+}
+
+/** The settings on which it depends whether a server list is valid. */
+export type ListSettings = Pick<Settings, "standaloneEnabled" | "multiAddressEnabled" | "extendedTypesEnabled">;
+
+/**
+ * Reads the list of a reconfig as its servers will read it from their files at the next start.
+ * @returns why one of them would not start with these settings, or null
+ */
+export function problemOfList(text: string, settings: ListSettings): string | null {
+  if (text.length > MAX_LIST_CHARACTERS) return `the new list has more than ${MAX_LIST_CHARACTERS} characters`;
+  if (text.includes("\\")) return "the new list contains a backslash, which has another meaning in a file";
+  const draft = new Draft("the new list", text);
+  Object.assign(draft.settings, settings);
+  try {
+    draft.takeServerList(draft.file, text);
+    checkList(draft);
+    for (const server of draft.list.servers) checkClientPort(draft.file, server, server.client?.port ?? null);
+    return null;
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return error.message;
+  }
+}
+
+function checkList(draft: Draft): void {
+  const { list, settings, warnings } = draft;
+  warnings.push(...list.check(settings.extendedTypesEnabled));
+  const several = list.servers.find(({ others }) => others !== undefined);
+  if (several !== undefined && !settings.multiAddressEnabled && !isStandalone(draft))
+    throw draft.missing("multiAddress.enabled", `true, because server.${several.id} has several addresses`);
+}
+
+function checkClientPort(file: string, server: ServerSpec, clientPort: number | null): void {
+  for (const { quorumPort, electionPort } of endpointsOf(server)) {
+    if (clientPort !== quorumPort && clientPort !== electionPort) continue;
+    const expected = `another port than server.${server.id} uses for the ${clientPort === quorumPort ? "quorum" : "election"}`;
+    throw new ConfigError({ file, line: null }, "clientPort", String(clientPort), expected);
+  }
 }
 
 function complete(draft: Draft, readFile: ReadFile): ServerConfig {
@@ -297,9 +337,6 @@ function isStandalone(draft: Draft): boolean {
 }
 
 function checkEnsemble(draft: Draft): void {
-  const several = draft.list.servers.find(({ others }) => others !== undefined);
-  if (several !== undefined && !draft.settings.multiAddressEnabled)
-    throw draft.missing("multiAddress.enabled", `true, because server.${several.id} has several addresses`);
   const { file, list, warnings } = draft;
   const isMissing = (key: string) => draft.place(key).line === null;
   if (isMissing("initLimit")) throw draft.missing("initLimit", "ticks a follower may take to connect and synchronize");
@@ -330,11 +367,7 @@ export function withMyId(parsed: ParsedConfig, myid: string | null): ParsedConfi
     throw new ConfigError({ file, line: 1 }, "myid", first, `a number of the server list: ${ids}`);
   const warnings = [...parsed.warnings];
   const withClient = withClientAddress(config, own, warnings);
-  const { clientPort } = withClient;
-  if (clientPort === own.quorumPort || clientPort === own.electionPort) {
-    const expected = `another port than server.${serverId} uses for the ${clientPort === own.quorumPort ? "quorum" : "election"}`;
-    throw new ConfigError({ file: config.file, line: null }, "clientPort", String(clientPort), expected);
-  }
+  checkClientPort(config.file, own, withClient.clientPort);
   if (config.peerTypeSet !== null && config.peerTypeSet !== own.kind)
     warnings.push(
       `${config.file}: peerType=${config.peerTypeSet} differs from server.${serverId}, which is used: ${own.kind}.`,
