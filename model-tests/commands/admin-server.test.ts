@@ -37,8 +37,12 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   await zk.create("/b");
   expect((await restore(file)).status).toBe(401);
   const restored = await restore(file, { authorization: "digest somebody:secret" });
-  expect(await restored.json()).toEqual({ last_zxid: 2 ** 32, command: "restore", error: null });
-  const { children } = await zk.with({ retry: true, timeoutMs: 20_000 }).getChildren2("/");
+  expect(await restored.json()).toEqual({ last_zxid: 1000 * 2 ** 32, command: "restore", error: null });
+  await expect(zk.with({ retry: true, timeoutMs: 20_000 }).exists("/")).rejects.toMatchObject({
+    name: "SessionExpired",
+  });
+  await using next = connect(ensemble.addresses);
+  const { children } = await next.getChildren2("/");
   expect([...children].sort()).toEqual(["a", "zookeeper"]);
   expect((await restore(file, { authorization: "digest somebody:secret" })).status).toBe(429);
   await zk.close();

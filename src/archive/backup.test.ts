@@ -8,6 +8,7 @@ import {
 } from "../../model-tests/simulator/storage-harness.ts";
 import { directoryOn, lookInto } from "../../model-tests/support/data-directories.ts";
 import { makeZxid, type Zxid } from "../../spec/vocabulary.ts";
+import { firstZxidAfter } from "../storage/new-history.ts";
 import { FakeDisk } from "../testing/fake-disk.ts";
 import { Backup } from "./backup.ts";
 import { writeNewDirectory } from "./restore.ts";
@@ -131,8 +132,8 @@ describe("a restored server", () => {
     const source = lookInto(from);
     const disk = emptyDisk();
     const { database } = await source.treeAt(zxid as Zxid);
-    const newestZxid = await source.lastZxid();
-    await writeNewDirectory({ database, subtree, newestZxid, target: directoryOn(disk), environment: CLOCK });
+    const first = firstZxidAfter(await source.lastZxid());
+    await writeNewDirectory({ database, subtree, zxid: first, target: directoryOn(disk), environment: CLOCK });
     return StorageHarness.started(disk);
   };
 
@@ -142,7 +143,11 @@ describe("a restored server", () => {
     const { disk, pass } = backupOf(server);
     await pass();
     const again = await restored(disk, makeZxid(4, 2));
-    expect(again.last("RECOVERED")).toMatchObject({ lastZxid: makeZxid(5, 0), currentEpoch: 5, acceptedEpoch: 5 });
+    expect(again.last("RECOVERED")).toMatchObject({
+      lastZxid: makeZxid(1004, 0),
+      currentEpoch: 1004,
+      acceptedEpoch: 1004,
+    });
     expect(again.database.tree.childNames(again.database.tree.root).sort()).toEqual([
       "n400000001",
       "n400000002",
@@ -156,8 +161,8 @@ describe("a restored server", () => {
     const { disk, pass } = backupOf(server);
     await pass();
     const again = await restored(disk, makeZxid(1, 2));
-    again.storage.writeEpoch("acceptedEpoch", 3 as never);
-    again.logDurably(makeZxid(3, 1), makeZxid(3, 2));
+    again.storage.writeEpoch("acceptedEpoch", 1002 as never);
+    again.logDurably(makeZxid(1002, 1), makeZxid(1002, 2));
     const continued = backupOf(again, disk);
     await continued.pass();
     expect(await continued.stateAt(null)).toBe(again.treeState);

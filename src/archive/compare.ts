@@ -2,7 +2,8 @@
 import { counterOf, formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { CONFIG_PATH } from "../tree/database.ts";
-import { isSameAcl, isWithin, nodesBelow } from "./nodes.ts";
+import { nodesBelow } from "../tree/walk.ts";
+import { isSameAcl, isWithin } from "./nodes.ts";
 
 export interface Difference {
   readonly path: string;

@@ -19,7 +19,7 @@ import { LogReplay } from "../storage/log-replay.ts";
 import { type LogEnd, LogWalk } from "../storage/log-walk.ts";
 import { inspectSnapshot, loadSnapshot, type SnapshotVerdict } from "../storage/snapshot-reader.ts";
 import { Database } from "../tree/database.ts";
-import { nodesBelow } from "./nodes.ts";
+import { newestChange } from "../tree/walk.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
 const BATCH_BYTES = 2 ** 20;
@@ -187,7 +187,7 @@ export class DataDirectory {
     const verdict = await this.#load(file, database);
     if (verdict.type !== "whole") throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
     database.lastProcessedZxid = file.zxid;
-    return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database) };
+    return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database.tree) };
   }
 
   /**
@@ -281,13 +281,6 @@ export class DataDirectory {
  * cannot be removed from it.
  */
 function beyond({ digest }: { digest: { zxid: Zxid } | null }, database: Database, limit: Zxid): string | null {
-  const upTo = digest?.zxid ?? newestChange(database);
+  const upTo = digest?.zxid ?? newestChange(database.tree);
   return upTo > limit ? `it shows txns up to ${formatZxid(upTo)}` : null;
-}
-
-/** Snapshots from before 3.6, and those received from a leader, do not contain the zxid up to which they are fuzzy. */
-function newestChange({ tree }: Database): Zxid {
-  let newest = 0;
-  for (const node of nodesBelow(tree, tree.root)) newest = Math.max(newest, tree.mzxid(node), tree.pzxid(node));
-  return newest as Zxid;
 }

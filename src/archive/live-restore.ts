@@ -12,7 +12,8 @@ import type { ZooKeeper } from "../client/zookeeper.ts";
 import type { Znode } from "../store/znode-records.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { MAX_TTL_MS } from "../tree/ephemeral-owner.ts";
-import { childOf, isSameAcl, isWithin, nodesBelow, parentOf } from "./nodes.ts";
+import { nodesBelow } from "../tree/walk.ts";
+import { childOf, isSameAcl, isWithin, parentOf } from "./nodes.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Maximum number of concurrent requests. */

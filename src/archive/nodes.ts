@@ -1,15 +1,4 @@
 import type { Acl } from "../../spec/vocabulary.ts";
-import type { Znode } from "../store/znode-records.ts";
-import type { DataTree } from "../tree/data-tree.ts";
-
-/** The node and everything below it, parents before their children. The tree must not change in the meantime. */
-export function* nodesBelow(tree: DataTree, top: Znode): Generator<Znode> {
-  const waiting = [top];
-  for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
-    yield node;
-    tree.forEachChild(node, (child) => waiting.push(child));
-  }
-}
 
 /** Whether the path is `top` or below it. */
 export function isWithin(path: string, top: string): boolean {

@@ -1,5 +1,5 @@
 /** `zoetrope backup SOURCE TARGET`: keeps a copy of a server's data directory up to date, second by second. */
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { formatZxid, NO_ZXID } from "../../spec/vocabulary.ts";
@@ -7,15 +7,16 @@ import { Backup, type PassResult } from "../archive/backup.ts";
 import { DiskRefusal, Refusal } from "../archive/refusal.ts";
 import type { Reporter } from "../boundary/environment.ts";
 import { lockDirectories } from "../host/directory-lock.ts";
-import { type DiskDirs, diskDirs } from "../host/disk.ts";
+import { markAsBackup } from "../host/directory-marks.ts";
+import type { DiskDirs } from "../host/disk.ts";
 import { processReportLog } from "../host/report-log.ts";
 import type { DiskClient } from "../storage/disk-client.ts";
 import { Purge } from "../storage/purge.ts";
-import { asideDirs, type OpenDirectory, openDirectory, placeOf } from "./archive-places.ts";
+import { asideDirs, historyOf, makePrivate, type OpenDirectory, openDirectory } from "./archive-places.ts";
 
 const HELP = `Usage: zoetrope backup [OPTIONS] SOURCE TARGET
 
-Copies a server's snapshots and logs every second until it is stopped; the server can be running. The copy is a complete data directory.
+Copies a server's snapshots and logs every second until it is stopped; the server can be running. Only its owner can read the copy.
 After an interruption, run the command again to continue, also with another server of the same ensemble as the source.
 
   SOURCE      a zoo.cfg or a data directory, of this server or Apache ZooKeeper's
@@ -48,15 +49,17 @@ export async function backup(args: readonly string[]): Promise<number> {
   process.on("SIGTERM", stop).on("SIGINT", stop);
   const from = await waitForFiles(source, values.once, stopped.signal, report);
   if (from === null) return 0;
-  mkdirSync(target, { recursive: true });
+  const to = makePrivate(target);
   const release = await lockDirectories([target], {
     purpose: `backup of ${source}`,
     warn: (message) => report({ level: "warn", message }),
   });
   await using original = openDirectory(from);
-  await using copy = openDirectory(diskDirs(target, target));
+  await using copy = openDirectory(to);
   const setAside: OpenDirectory[] = [];
   try {
+    // A wrong TARGET may be the directory of a stopped server.
+    if ((await copy.directory.snapshots()).length === 0) await markAsBackup(to);
     const running = new Backup({
       source: original.directory,
       target: copy.directory,
@@ -98,7 +101,7 @@ async function waitForFiles(
 ): Promise<DiskDirs | null> {
   for (let first = true; !ended.aborted; first = false) {
     try {
-      return placeOf(source).dirs;
+      return historyOf(source).dirs;
     } catch (error) {
       if (once || !existsSync(source) || !(error instanceof Refusal)) throw error;
       if (first) report({ level: "info", message: `${error.message} The copy starts as soon as there is data.` });

@@ -2,12 +2,12 @@
 import { parseArgs } from "node:util";
 import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { DataDirectory } from "../archive/data-directory.ts";
-import { nodesBelow } from "../archive/nodes.ts";
 import { Refusal } from "../archive/refusal.ts";
 import { aclText, dataText, describeTxn, NodeStory } from "../archive/txn-text.ts";
 import { decodeTxn, type Txn, timeOfEntry } from "../protocol/txn.ts";
 import type { LogFile, SnapshotFile } from "../storage/file-names.ts";
 import type { Database } from "../tree/database.ts";
+import { nodesBelow } from "../tree/walk.ts";
 import { momentOf, openDirectory, placeOf } from "./archive-places.ts";
 
 const HELP = `Usage: zoetrope inspect [OPTIONS] WHERE

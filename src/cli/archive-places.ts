@@ -2,16 +2,20 @@
  * Finds the files that an operator's argument refers to: a zoo.cfg, a data directory, a backup, its version-2, or a
  * single log or snapshot.
  */
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { DataDirectory } from "../archive/data-directory.ts";
 import { Refusal } from "../archive/refusal.ts";
-import { type DiskDirs, diskDirs, NodeDisk } from "../host/disk.ts";
+import type { Environment } from "../boundary/environment.ts";
+import { checkLogDirectory } from "../host/directory-marks.ts";
+import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../host/disk.ts";
 import { loadConfig } from "../host/load-config.ts";
 import { DiskClient } from "../storage/disk-client.ts";
 
 const FILE = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
+
+export const environment: Environment = { monotonicMs: () => performance.now(), wallMs: Date.now, random: Math.random };
 
 export interface Place {
   readonly dirs: DiskDirs;
@@ -37,22 +41,40 @@ export function placeOf(given: string): Place {
   throw new Refusal(`${given} is not a data directory: it has no version-2, no logs and no snapshots.`);
 }
 
+/** Like `placeOf`, for commands that need snapshots and logs together. @throws Refusal, ConfigError, StartError */
+export function historyOf(given: string): Place {
+  const place = placeOf(given);
+  checkLogDirectory(place.dirs, "If the server has a dataLogDir, give its zoo.cfg.");
+  return place;
+}
+
 /** Directory for the copy of everything that was removed after this txn. */
 export function asideDirs(directory: string, after: Zxid): DiskDirs {
   const aside = join(directory, `set-aside-after-${formatZxid(after)}`);
   return diskDirs(aside, aside);
 }
 
+/** Creates the directory for a copy. An empty `version-2` is closed to others too, for what a server will write to it. */
+export function makePrivate(directory: string): DiskDirs {
+  const dirs = diskDirs(directory, directory);
+  for (const path of [directory, dirs.snap]) mkdirSync(path, { recursive: true, mode: OWNER_ONLY.directory });
+  const { mode, uid } = statSync(dirs.snap);
+  if ((mode & 0o077) !== 0 && uid === process.getuid?.() && readdirSync(dirs.snap).length === 0)
+    chmodSync(dirs.snap, OWNER_ONLY.directory);
+  return dirs;
+}
+
 export interface OpenDirectory extends AsyncDisposable {
   readonly directory: DataDirectory;
 }
 
+/** Only the owner can read what is created: the original may be protected by any directory above it. */
 export function openDirectory(dirs: DiskDirs): OpenDirectory {
   const client: DiskClient = new DiskClient(() => ({ push: (effect) => disk.perform(effect) }), {
     report: () => {},
-    environment: { monotonicMs: () => performance.now() },
+    environment,
   });
-  const disk = new NodeDisk(dirs, (input) => client.input(input));
+  const disk = new NodeDisk(dirs, (input) => client.input(input), OWNER_ONLY);
   return { directory: new DataDirectory(client), [Symbol.asyncDispose]: () => disk.close() };
 }
 

@@ -1,8 +1,6 @@
 /** `zoetrope restore BACKUP`: restores an earlier state of the tree into an empty directory or a running ensemble. */
-import { mkdirSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { formatZxid } from "../../spec/vocabulary.ts";
-import type { DataDirectory } from "../archive/data-directory.ts";
+import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { carryOut, compareWithLive } from "../archive/live-restore.ts";
 import { Refusal } from "../archive/refusal.ts";
 import { writeNewDirectory } from "../archive/restore.ts";
@@ -10,19 +8,25 @@ import { connect } from "../client/connect.ts";
 import { pathProblem } from "../client/operations.ts";
 import { readClientConfiguration } from "../host/client-configuration.ts";
 import { lockDirectories } from "../host/directory-lock.ts";
-import { diskDirs } from "../host/disk.ts";
+import { removeMarks } from "../host/directory-marks.ts";
+import { firstZxidAfter } from "../storage/new-history.ts";
 import type { Database } from "../tree/database.ts";
-import { momentOf, openDirectory, placeOf } from "./archive-places.ts";
+import { environment, historyOf, makePrivate, momentOf, openDirectory } from "./archive-places.ts";
 
 const HELP = `Usage: zoetrope restore [OPTIONS] BACKUP --to DIRECTORY
        zoetrope restore [OPTIONS] BACKUP --into HOST:PORT,…
 
 Restores the tree of an earlier moment from a backup or any data directory.
 
-  --to DIRECTORY   create a data directory for a new ensemble; do this for each of its servers, then start them
-  --into LIST      change a running ensemble as a client; node versions start again, ephemeral nodes are not touched
+  --to DIRECTORY   create a data directory for a new ensemble; do this for each of its servers, then start them.
+                   All sessions end, and their ephemeral nodes are removed
+  --into LIST      change a running ensemble as a client; node versions start again, sessions and ephemeral nodes stay
   --at MOMENT      the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest
   --only PATH      only this node and everything below it
+
+With --to:
+  --epoch N        the epoch of the new history: the same for all servers, and above every epoch that clients have seen;
+                   default: the last one in the backup plus 1000
 
 With --into:
   --replace        also change and delete existing nodes; without it, only missing nodes are created
@@ -34,6 +38,7 @@ With --into:
 const OPTIONS = {
   to: { type: "string" },
   into: { type: "string" },
+  epoch: { type: "string" },
   at: { type: "string" },
   only: { type: "string", default: "/" },
   replace: { type: "boolean", default: false },
@@ -54,8 +59,9 @@ export async function restore(args: readonly string[]): Promise<number> {
   const unused =
     to === undefined ? undefined : live.find((name) => values[name] !== undefined && values[name] !== false);
   if (unused !== undefined) throw new Refusal(`--${unused} is for --into, not for --to.`);
+  if (to === undefined && values.epoch !== undefined) throw new Refusal("--epoch is for --to, not for --into.");
   if (pathProblem(only) !== null) throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
-  await using from = openDirectory(placeOf(backup).dirs);
+  await using from = openDirectory(historyOf(backup).dirs);
   const at = values.at === undefined ? null : await momentOf(from.directory, values.at);
   const tree = await from.directory.treeAt(at);
   for (const { message } of tree.remarks) process.stderr.write(`${message}\n`);
@@ -63,26 +69,20 @@ export async function restore(args: readonly string[]): Promise<number> {
   say(
     `The tree at ${formatZxid(zxid)} has ${database.tree.descendantCount(database.tree.root)} nodes; it is made from ${snapshot} and the logs.`,
   );
-  if (to !== undefined) await restoreTo(to, from.directory, database, only, backup);
+  if (to !== undefined)
+    await restoreTo(to, firstZxidAfter(await from.directory.lastZxid(), values.epoch), database, only, backup);
   if (into !== undefined) await restoreInto(into, database, only, values);
   return 0;
 }
 
-async function restoreTo(
-  to: string,
-  from: DataDirectory,
-  database: Database,
-  subtree: string,
-  backup: string,
-): Promise<void> {
-  mkdirSync(to, { recursive: true });
+async function restoreTo(to: string, zxid: Zxid, database: Database, subtree: string, backup: string): Promise<void> {
+  const dirs = makePrivate(to);
   const release = await lockDirectories([to], { purpose: `restore of ${backup}`, warn: () => {} });
   try {
-    await using target = openDirectory(diskDirs(to, to));
-    const environment = { monotonicMs: () => performance.now(), wallMs: () => Date.now(), random: Math.random };
-    const newestZxid = await from.lastZxid();
-    const first = await writeNewDirectory({ database, subtree, newestZxid, target: target.directory, environment });
-    say(`${to} is ready; its history begins with ${formatZxid(first)}.`);
+    await using target = openDirectory(dirs);
+    await writeNewDirectory({ database, subtree, zxid, target: target.directory, environment });
+    await removeMarks(dirs);
+    say(`${to} is ready; its history begins with ${formatZxid(zxid)}, without sessions.`);
   } finally {
     release();
   }

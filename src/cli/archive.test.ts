@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -67,7 +67,7 @@ test("a backup has the same nodes, and a restored directory has those of the cho
   );
   expect(await run("inspect", "@new", "--nodes")).toMatch(/\/empty /);
   expect(await run("restore", "@copy", "--to", "@new")).toContain(
-    "is not empty: it contains snapshot.100000000.\nexit code 1",
+    "is not empty: it contains snapshot.3e800000000.\nexit code 1",
   );
   const beyond = await run("restore", "@copy", "--to", "@other", "--at", "2026-11-23");
   expect(beyond).toMatch(/The logs end at 2026-11-22T21:14:55.106Z, before 2026-11-23.*\nexit code 1/);
@@ -125,4 +125,32 @@ test("cut does not call the end of a log damaged that a running server is writin
   writeFileSync(log, partly);
   setTimeout(() => writeFileSync(log, whole), 100);
   expect(await run("cut", "@server")).toMatch(/^A server is writing to @server: .*\nexit code 0$/);
+});
+
+test("the operator can give the new epoch, but not one of the old history", async () => {
+  expect(await run("restore", "@server", "--to", "@new", "--epoch", "0x20")).toContain("begins with 0x2000000000,");
+  for (const epoch of ["32", "", "40.5", "soon", "2097151"])
+    expect(await run("restore", "@new", "--to", "@other", "--epoch", epoch)).toMatch(
+      /a number from 33 to .*\nexit code 1$/,
+    );
+});
+
+test("cut refuses a member of an ensemble", async () => {
+  for (const name of ["myid", "version-2/currentEpoch"]) writeFileSync(join(directory, "server", name), "1");
+  expect(await run("cut", "--after", "0x11", "@server")).toMatch(
+    /restore @server --at 0x11 --to DIRECTORY\nexit code 1$/,
+  );
+});
+
+test("only the owner can read copies of the data", async () => {
+  await run("backup", "--once", "@server", "@copy");
+  await run("restore", "@copy", "--to", "@new");
+  await run("cut", "--after", "0x11", "@server");
+  const modeOf = (...path: string[]): number => statSync(join(directory, ...path)).mode & 0o777;
+  for (const copy of ["copy", "new", "server/set-aside-after-0x11"]) {
+    expect([modeOf(copy), modeOf(copy, "version-2")]).toEqual([0o700, 0o700]);
+    const files = readdirSync(join(directory, copy, "version-2"));
+    expect(new Set(files.map((name) => modeOf(copy, "version-2", name)))).toEqual(new Set([0o600]));
+  }
+  expect(modeOf("server/version-2/snapshot.3e800000000")).toBe(modeOf("server/version-2/snapshot.f"));
 });

@@ -3,6 +3,7 @@ import { Refusal } from "../archive/refusal.ts";
 import { ZooKeeperError } from "../client/errors.ts";
 import { StartError } from "../host/start-error.ts";
 import { ConfigError } from "../settings/config.ts";
+import { EpochError } from "../storage/new-history.ts";
 import { backup } from "./archive-backup.ts";
 import { compare } from "./archive-compare.ts";
 import { cut } from "./archive-cut.ts";
@@ -35,7 +36,7 @@ function withErrorMessages(command: ArchiveCommand, failure = 1): ArchiveCommand
 }
 
 function isExpected(error: unknown): error is Error {
-  const isOurs = [Refusal, ConfigError, StartError, ZooKeeperError].some((kind) => error instanceof kind);
+  const isOurs = [Refusal, EpochError, ConfigError, StartError, ZooKeeperError].some((kind) => error instanceof kind);
   // Errors of the operating system, such as a directory that cannot be created or a file without read permission.
   return isOurs || (error instanceof Error && "syscall" in error);
 }

@@ -83,6 +83,8 @@ function writePage(file: string, recording: Recording): string | null {
     writeFileSync(
       file,
       page.replace("<body>", () => `<body>\n${element}`),
+      // The page contains what the logs and traces contain.
+      { mode: 0o600 },
     );
     return null;
   } catch (error) {

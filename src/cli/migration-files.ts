@@ -2,7 +2,7 @@
 import { formatZxid } from "../../spec/vocabulary.ts";
 import { Refusal } from "../archive/refusal.ts";
 import { loadConfig, prepareDirectories, startFailure } from "../host/load-config.ts";
-import { openDirectory, placeOf } from "./archive-places.ts";
+import { historyOf, openDirectory } from "./archive-places.ts";
 import type { Software } from "./migration-members.ts";
 
 export interface FilesCheck {
@@ -28,7 +28,7 @@ export async function checkFiles(file: string, to: Software): Promise<FilesCheck
   // Apache's servers accept all that ours do, and ignore the rest.
   const remarks = to === "Zoetrope" ? [...warnings] : [];
   try {
-    const { dirs } = placeOf(file);
+    const { dirs } = historyOf(file);
     prepareDirectories(config);
     await using open = openDirectory(dirs);
     // As at a start, all of it is loaded.

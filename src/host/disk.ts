@@ -16,6 +16,16 @@ export function diskDirs(dataDir: string, dataLogDir: string): DiskDirs {
   return { data: dataDir, snap: join(dataDir, "version-2"), log: join(dataLogDir, "version-2") };
 }
 
+/** Permissions of what is created, before the umask. */
+export interface Modes {
+  readonly file: number;
+  readonly directory: number;
+}
+
+/** The directory keeps other users out. If the operator has made it, the files are as readable as Apache ZooKeeper's. */
+export const SERVER_MODES: Modes = { file: 0o644, directory: 0o750 };
+export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
+
 /** Maximum number of open files that no effect is using: the log, a snapshot being written, and files being read. */
 const MAX_IDLE_FILES = 16;
 
@@ -41,6 +51,7 @@ const NOTHING: Answer = {};
 
 export class NodeDisk {
   readonly #dirs: DiskDirs;
+  readonly #modes: Modes;
   readonly #deliver: (input: DiskInput) => void;
   /** Pending effects by file; the first of each is being performed. */
   readonly #lanes = new Map<string, DiskEffect[]>();
@@ -49,8 +60,9 @@ export class NodeDisk {
   /** Files created here whose directory entries have not been synced yet. */
   readonly #unnamed = new Set<string>();
 
-  constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void) {
+  constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void, modes: Modes = SERVER_MODES) {
     this.#dirs = dirs;
+    this.#modes = modes;
     this.#deliver = deliver;
   }
 
@@ -126,6 +138,7 @@ export class NodeDisk {
   async #perform(path: string, effect: DiskEffect): Promise<Answer> {
     switch (effect.type) {
       case "disk.list":
+        await mkdir(path, { recursive: true, mode: this.#modes.directory });
         return { files: await listFiles(path) };
       case "disk.read":
         return this.#read(path, effect);
@@ -228,7 +241,7 @@ export class NodeDisk {
 
   async #openForWriting(path: string): Promise<OpenFile> {
     try {
-      const handle = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o644);
+      const handle = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, this.#modes.file);
       this.#unnamed.add(path);
       return openFile(handle, true, 0);
     } catch (error) {
@@ -262,7 +275,6 @@ export class NodeDisk {
 }
 
 async function listFiles(dir: string): Promise<{ name: string; size: number }[]> {
-  await mkdir(dir, { recursive: true });
   const files: { name: string; size: number }[] = [];
   for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (!entry.isFile()) continue;
@@ -322,7 +334,7 @@ async function unlinkIfThere(path: string): Promise<void> {
 }
 
 /** Makes created, renamed and removed directory entries durable. Apache ZooKeeper does not do this. */
-async function syncDirectory(dir: string): Promise<void> {
+export async function syncDirectory(dir: string): Promise<void> {
   const handle = await open(dir, constants.O_RDONLY);
   try {
     await handle.sync();

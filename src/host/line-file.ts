@@ -21,7 +21,7 @@ export class LineFile {
     this.#what = what;
     this.#report = report;
     this.#file = this.#try(() => {
-      const file = openSync(path, "a+");
+      const file = openSync(path, "a+", 0o640);
       removeIncompleteLine(file);
       return file;
     });

@@ -5,6 +5,7 @@
 import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../settings/config.ts";
+import { SERVER_MODES } from "./disk.ts";
 import { StartError } from "./start-error.ts";
 
 export { StartError } from "./start-error.ts";
@@ -16,11 +17,11 @@ export { StartError } from "./start-error.ts";
 export function loadConfig(file: string, properties: ReadonlyMap<string, string> = new Map()): ParsedConfig {
   const parsed = parseConfig(readText(file, "configuration"), file, readText, properties);
   if (parsed.config.standalone) return parsed;
-  return withMyId(parsed, readMyId(parsed.config.dataDir));
+  return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
 }
 
-function readMyId(dataDir: string): string | null {
-  const file = join(dataDir, "myid");
+/** @returns null if the file does not exist. @throws StartError if it cannot be read */
+export function readIfThere(file: string): string | null {
   try {
     return readFileSync(file, "utf8");
   } catch (error) {
@@ -48,7 +49,7 @@ export function prepareDirectories(config: { readonly dataDir: string; readonly 
   ] as const) {
     const versioned = join(directory, "version-2");
     try {
-      makeDirectory(versioned);
+      makeDirectory(versioned, SERVER_MODES.directory);
       accessSync(versioned, constants.R_OK | constants.W_OK | constants.X_OK);
     } catch (error) {
       throw new StartError(codeOf(error), `Cannot use ${versioned} (${key}): ${reason(error)}.`, { cause: error });
@@ -58,20 +59,20 @@ export function prepareDirectories(config: { readonly dataDir: string; readonly 
 
 /**
  * Creates a directory with its parents. Node's own `recursive` option never returns if a directory cannot be created in
- * an existing one, as in /proc.
+ * an existing one, as in /proc. `mode` does not apply to the parents.
  */
-export function makeDirectory(path: string): void {
+export function makeDirectory(path: string, mode = 0o777): void {
   const parent = dirname(path);
-  if (parent !== path && !isMade(path)) {
+  if (parent !== path && !isMade(path, mode)) {
     makeDirectory(parent);
-    if (!isMade(path)) mkdirSync(path);
+    if (!isMade(path, mode)) mkdirSync(path, mode);
   }
 }
 
 /** Returns false if the parent is missing. Another server may create the same parents at the same time. */
-function isMade(path: string): boolean {
+function isMade(path: string, mode: number): boolean {
   try {
-    mkdirSync(path);
+    mkdirSync(path, mode);
   } catch (error) {
     if (codeOf(error) === "ENOENT") return false;
     if (codeOf(error) !== "EEXIST" || !statSync(path).isDirectory()) throw error;

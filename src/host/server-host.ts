@@ -12,10 +12,12 @@ import type { Effect, Effects, Input } from "../boundary/io.ts";
 import { PRODUCT_VERSION } from "../runtime/version.ts";
 import { Server } from "../server/server.ts";
 import type { ServerConfig } from "../settings/config.ts";
+import { firstZxidAfter } from "../storage/new-history.ts";
 import type { Database } from "../tree/database.ts";
 import { openHttpServices } from "./admin/http-services.ts";
 import { type AuditLog, openAuditLog } from "./audit-log.ts";
 import { lockDirectories } from "./directory-lock.ts";
+import { claimDirectories } from "./directory-marks.ts";
 import { diskDirs, NodeDisk } from "./disk.ts";
 import { hostFacts } from "./host-facts.ts";
 import { collectWhenIdle } from "./idle-collection.ts";
@@ -57,12 +59,16 @@ const cryptography: Cryptography = {
 
 /**
  * Locks the data directories and starts a server with them.
- * @throws StartError if another server uses them
+ * @throws StartError if another server uses them, or they do not belong together
  */
 export async function runServer(config: ServerConfig, report: Reporter): Promise<RunningServer> {
   const release = await lockDirectories([config.dataDir, config.dataLogDir], {
     purpose: config.file,
     warn: (message) => report({ level: "warn", message }),
+  });
+  await claimDirectories(diskDirs(config.dataDir, config.dataLogDir), report).catch((error: unknown) => {
+    release();
+    throw error;
   });
   const voters = config.servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
   const data = { server: config.serverId, voters, config: config.file, pid: process.pid };
@@ -73,15 +79,20 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   }).finally(release);
   let host = new ServerHost(config, report);
   let replacing = false;
+  /** The beginning of the last restored history, which the server may not have loaded yet. */
+  let restored = 0;
   let stopping = false;
   const run = (): void => {
-    host.replaceTree = async (database) => {
+    host.replaceTree = async (database, epoch) => {
+      const zxid = firstZxidAfter(Math.max(host.lastZxid, restored, database.lastProcessedZxid) as Zxid, epoch);
       replacing = true;
       host.input({ type: "STOP" });
       try {
         const code = await host.ended;
         if (code !== 0) throw new Error(`the server ended with ${code}`);
-        return await replaceTree(config, database, environment);
+        await replaceTree(config, database, zxid, environment);
+        restored = zxid;
+        return zxid;
       } finally {
         replacing = false;
         host = new ServerHost(config, report);
@@ -114,7 +125,8 @@ class ServerHost {
   readonly #timers = new Map<string, () => void>();
   readonly #end: (code: number) => void;
   /** Ends this server and starts another on the same files, with this tree. */
-  replaceTree: (database: Database) => Promise<Zxid> = () => Promise.reject(new Error("not started"));
+  replaceTree: (database: Database, epoch: string | null) => Promise<Zxid> = () =>
+    Promise.reject(new Error("not started"));
   /** Functions that end what runs beside the server. */
   #closers: (() => void)[] = [];
   #effects: Effects = [];
@@ -141,13 +153,14 @@ class ServerHost {
     const audit = config.auditEnabled ? openAuditLog(config, report) : null;
     this.#audit = audit;
     this.#trace = trace;
-    const lists = new MembershipFiles({ file: config.file, serverId: config.serverId, report });
+    const lists = new MembershipFiles(config, report);
     this.#server = new Server({
       config,
       environment,
       cryptography,
       host: hostFacts(config),
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
+      listHistory: lists.history,
       membershipChanged: (list) => lists.keep(list),
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
     });
@@ -161,12 +174,16 @@ class ServerHost {
     this.#disk = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), this.input);
   }
 
+  get lastZxid(): Zxid {
+    return this.#server.database.lastProcessedZxid;
+  }
+
   start(): void {
     const { config } = this.#server;
     const closeHttpServices = openHttpServices(this.#server, config, this.#report, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
       handOver: (successor) => this.input({ type: "HAND_OVER_ORDERED", successor }),
-      replaceTree: (database) => this.replaceTree(database),
+      replaceTree: (database, epoch) => this.replaceTree(database, epoch),
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
     });
     const { view } = this.#server;

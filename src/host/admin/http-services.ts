@@ -24,7 +24,7 @@ export interface HttpServiceActs {
   /** Begins to hand over the leadership; `ServerView.handOver` shows the outcome. */
   readonly handOver: (successor: ServerId) => void;
   /** Restarts the server with this tree. @returns the first zxid of its history */
-  readonly replaceTree: (database: Database) => Promise<Zxid>;
+  readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
   /** Adds a client whose bytes arrive through the AdminServer; `carrier` is the connection that transports them. */
   readonly join: (stream: Duplex, carrier: Socket) => void;
 }

@@ -4,9 +4,11 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { OperatedServer } from "../../operator/view.ts";
 import { OperatingError } from "../../runtime/errors.ts";
 import type { ServerConfig } from "../../settings/config.ts";
+import { EpochError } from "../../storage/new-history.ts";
 import { SNAPSHOT_HEADER_BYTES } from "../../storage/snapshot-format.ts";
 import { SnapshotParser } from "../../storage/snapshot-reader.ts";
 import { Database } from "../../tree/database.ts";
+import { newestChange } from "../../tree/walk.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 import { problem, refusal } from "./snapshot-route.ts";
 
@@ -14,8 +16,8 @@ export interface RestoreRouteOptions {
   readonly commandUrl: string;
   readonly server: OperatedServer;
   readonly config: ServerConfig;
-  /** @returns the first zxid of the server's new history */
-  readonly replaceTree: (database: Database) => Promise<Zxid>;
+  /** `epoch`: as the operator gave it. @returns the first zxid of the server's new history. @throws EpochError */
+  readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
 }
 
 const NAMES = ["restore", "rest"];
@@ -26,7 +28,7 @@ let replacing = false;
 
 export function restoreRoutes({ commandUrl, server: { view }, config, replaceTree }: RestoreRouteOptions): HttpRoute[] {
   const no = (status: number, error: string): HttpAnswer => problem(status, error, "restore");
-  const handle = async (request: IncomingMessage): Promise<HttpAnswer> => {
+  const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
     const may = (scheme: string, credentials: Buffer): boolean | null =>
       view.mayDoAll(scheme, credentials, request.socket.remoteAddress ?? "");
@@ -47,14 +49,17 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
       // Two servers would otherwise start in the same directories.
       if (replacing) return no(409, "Nothing was restored: another tree is being restored");
       replacing = true;
-      const zxid = await replaceTree(database).finally(() => {
+      const zxid = await replaceTree(database, url.searchParams.get("epoch")).finally(() => {
         replacing = false;
       });
       const body = `{\n  "last_zxid" : ${zxid},\n  "command" : "restore",\n  "error" : null\n}`;
       return { headers: { "content-type": "application/json" }, body };
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      return no(error instanceof OperatingError ? 400 : 500, `Nothing was restored: ${error.message}`);
+      return no(
+        error instanceof OperatingError || error instanceof EpochError ? 400 : 500,
+        `Nothing was restored: ${error.message}`,
+      );
     }
   };
   return NAMES.map((name) => ({ path: `${commandUrl}/${name}`, handle, outlivesServer: true }));
@@ -75,6 +80,6 @@ async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<D
     parser.push(head);
     head = null;
   }
-  parser.end();
+  database.lastProcessedZxid = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree)) as Zxid;
   return database;
 }
