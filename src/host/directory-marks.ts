@@ -37,7 +37,7 @@ export async function claimDirectories(dirs: DiskDirs, report: Reporter): Promis
       `Make a data directory from it: zoetrope restore ${dirs.data} --to DIRECTORY`;
     throw new StartError("BACKUP", message);
   }
-  checkLogDirectory(dirs, "Correct dataLogDir, or mount its volume.");
+  checkLogDirectory(dirs, "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.");
   const [data, log] = [join(dirs.snap, DATA), join(dirs.log, LOG)];
   const known = markIn(data);
   if (known === null) warnWithoutLog(dirs, report);
