@@ -1,5 +1,7 @@
 /** Writes the audit log to a separate file, or to the operator's log on standard output. */
+
 import type { Reporter } from "../boundary/environment.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import { type AuditEvent, auditLine } from "../serving/audit.ts";
 import type { ServerConfig } from "../settings/config.ts";
 import { LineFile } from "./line-file.ts";
@@ -19,11 +21,16 @@ export function openAuditLog(config: ServerConfig, report: Reporter): AuditLog {
     if (nowMs !== timeMs) time = new Date(nowMs).toISOString();
     timeMs = nowMs;
     return config.auditFormat === "json"
-      ? `${JSON.stringify({ time, ...event })}\n`
+      ? `${escapeControls(JSON.stringify({ time, ...event }))}\n`
       : `${time} INFO  audit ${auditLine(event)}\n`;
   };
-  const out = config.auditFile === null ? new StandardOutput() : new LineFile(config.auditFile, "audit log", report);
+  const out =
+    config.auditFile === null ? new StandardOutput() : new LineFile(config.auditFile, "audit file", report, print);
   return { add: (event) => out.add(line(event)), flush: () => out.flush(), close: () => out.close() };
+}
+
+function print(lines: string): void {
+  process.stdout.write(lines);
 }
 
 class StandardOutput {
@@ -35,7 +42,7 @@ class StandardOutput {
 
   flush(): void {
     if (this.#lines === "") return;
-    process.stdout.write(this.#lines);
+    print(this.#lines);
     this.#lines = "";
   }
 

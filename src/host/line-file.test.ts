@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import type { Report } from "../boundary/environment.ts";
 import { LineFile } from "./line-file.ts";
 
@@ -45,4 +45,27 @@ test("a file that cannot be opened is reported once, and the server continues", 
   file.flush();
   file.close();
   expect(reports).toMatchObject([{ level: "error", message: expect.stringContaining("no trace is written: ENOENT") }]);
+});
+
+test.each(["/dev/full", "/dev/null/file"])("lines that %s does not take can go elsewhere", (path) => {
+  const lines: string[] = [];
+  const file = new LineFile(
+    path,
+    "audit file",
+    () => {},
+    (text) => lines.push(text),
+  );
+  for (const line of ["a\n", "b\n"]) {
+    file.add(line);
+    file.flush();
+  }
+  expect(lines).toEqual(["a\n", "b\n"]);
+});
+
+test("other users cannot read a new file", () => {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-lines-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "audit");
+  new LineFile(path, "audit file", () => {}).close();
+  expect(statSync(path).mode & 0o007).toBe(0);
 });

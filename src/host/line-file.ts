@@ -12,16 +12,18 @@ export class LineFile {
   readonly #path: string;
   readonly #what: string;
   readonly #report: Reporter;
+  readonly #instead: ((lines: string) => void) | undefined;
   #file: number | null;
   #lines = "";
 
-  /** `what`: description of the file for messages. */
-  constructor(path: string, what: string, report: Reporter) {
+  /** `what`: description of the file for messages. `instead` takes the lines once the file has failed. */
+  constructor(path: string, what: string, report: Reporter, instead?: (lines: string) => void) {
+    this.#instead = instead;
     this.#path = path;
     this.#what = what;
     this.#report = report;
     this.#file = this.#try(() => {
-      const file = openSync(path, "a+");
+      const file = openSync(path, "a+", 0o640);
       removeIncompleteLine(file);
       return file;
     });
@@ -29,6 +31,7 @@ export class LineFile {
 
   add(line: string): void {
     if (this.#file !== null) this.#lines += line;
+    else this.#instead?.(line);
   }
 
   flush(): void {
@@ -43,7 +46,9 @@ export class LineFile {
     });
     // After a failed write, nothing more is written, because lines with a gap would be misleading. The server
     // continues.
-    if (written === null) this.close();
+    if (written !== null) return;
+    this.#instead?.(bytes.toString());
+    this.close();
   }
 
   close(): void {

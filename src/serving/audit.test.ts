@@ -55,3 +55,34 @@ test("a very long user name is shown completely only in the first line of a mult
   expect(lines[0]).toContain(user);
   expect(lines[1]).toMatch(/^user=x{256}… \(10010 characters\)\t.*znode=\/b/);
 });
+
+test("controls beyond ASCII are escaped too", () => {
+  expect(auditLine({ user: "é\u009b\u2028\u202e", operation: "create", result: "failure" })).toContain(
+    "user=é\\u009b\\u2028\\u202e\t",
+  );
+});
+
+test("a write is logged although its client has left, with the identities that it was sent with", () => {
+  const { server, lines } = audited();
+  const client = server.connect();
+  client.one(...op.create("/a"));
+  server.immediate = false;
+  client.ask(...op.remove("/a"));
+  client.ask(...op.remove("/b"));
+  client.ask(...op.auth("digest", "later:secret"));
+  client.hangUp();
+  server.commit();
+  expect(lines.slice(1)).toEqual([
+    "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=success",
+    "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/b\tresult=failure",
+  ]);
+});
+
+test("a write whose outcome was lost with a leader is logged as invoked", () => {
+  const { server, lines } = audited();
+  const client = server.connect();
+  server.immediate = false;
+  client.ask(...op.remove("/a"));
+  server.restartRole();
+  expect(lines).toEqual(["user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=invoked"]);
+});

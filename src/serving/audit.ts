@@ -6,9 +6,12 @@
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../spec/vocabulary.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import type { Txn } from "../protocol/txn.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import { shorten } from "../runtime/shorten.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
 import type { ClientConnection } from "./client-connection.ts";
+import { saysSessionMoved } from "./txn-reply.ts";
+import type { WriteRequest } from "./upstream.ts";
 
 /** In the order of the fields in a line; missing ones are omitted. */
 export interface AuditEvent {
@@ -23,7 +26,10 @@ export interface AuditEvent {
 }
 
 /** Information from a request that its txn may lack: a failed txn has no path, and a sequential node no flag. */
-export interface AskedWrite {
+interface AskedWrite {
+  readonly caller: AuditedCaller;
+  readonly cxid: number;
+  readonly operation: string;
   readonly path: string | undefined;
   readonly type: string | undefined;
 }
@@ -59,6 +65,8 @@ export class Audit {
   readonly #sink: (event: AuditEvent) => void;
   /** The user that runs this server, for events without a client. */
   readonly #self: string;
+  /** Writes without a txn yet, oldest first. They are kept here because their connection may end before. */
+  readonly #asked = new Map<SessionId, AskedWrite[]>();
 
   constructor(sink: (event: AuditEvent) => void, self: string) {
     this.#sink = sink;
@@ -66,30 +74,55 @@ export class Audit {
   }
 
   server(operation: "serverStart" | "serverStop", result: "success" | "invoked"): void {
+    this.abandon();
     this.#sink({ user: this.#self, operation, result });
   }
 
-  /** The request's record is `bytes[start, end)`, which is valid only during the call. */
-  asked(op: number, bytes: Buffer, start: number, end: number): AskedWrite | null {
-    if (!OPERATIONS.has(op) || op === OpCode.multi || end - start < 4) return null;
-    const pathEnd = start + 4 + bytes.readInt32BE(start);
-    const path = pathEnd > start + 4 && pathEnd <= end ? bytes.toString("utf8", start + 4, pathEnd) : undefined;
-    if (OPERATIONS.get(op) !== "create") return { path, type: undefined };
-    // The flags are at the end, before the TTL if there is one.
-    const at = end - (op === OpCode.createTTL ? 12 : 4);
-    return { path, type: at > start ? ZNODE_TYPES[bytes.readInt32BE(at)] : undefined };
-  }
-
-  /** Called when a write of this server's client has become a txn. */
-  written(connection: ClientConnection, op: number, asked: AskedWrite | null, txn: Txn, result: ApplyResult): void {
+  /** Called before a request is sent to the leader. Its body is used only during the call. */
+  asked(connection: ClientConnection, { sessionId, cxid, op, body, authInfo }: WriteRequest): void {
     const operation = OPERATIONS.get(op);
     if (operation === undefined) return;
-    const who = callerOf(connection);
+    // The flags are at the end, before the TTL if there is one.
+    const at = body.length - (op === OpCode.createTTL ? 12 : 4);
+    const type = operation === "create" && at > 0 ? ZNODE_TYPES[body.readInt32BE(at)] : undefined;
+    const write = { caller: callerOf(connection, authInfo), cxid, operation, path: pathIn(op, body), type };
+    const writes = this.#asked.get(sessionId);
+    if (writes === undefined) this.#asked.set(sessionId, [write]);
+    else writes.push(write);
+  }
+
+  /** Called for applied txns, of whichever server's client. */
+  applied(txn: Txn, result: ApplyResult): void {
+    const writes = this.#asked.get(txn.sessionId);
+    // A write that the session left behind on another server may have the cxid of one that it has sent here.
+    if (writes === undefined || txn.type === OpCode.closeSession || saysSessionMoved(txn)) return;
+    const index = writes.findIndex(({ cxid }) => cxid === txn.cxid);
+    if (index === -1) return;
+    for (let i = 0; i < index; i++) this.#unwritten(writes.shift()!, "invoked");
+    this.#written(writes.shift()!, txn, result);
+    if (writes.length === 0) this.#asked.delete(txn.sessionId);
+  }
+
+  /** Logs the waiting writes as `invoked`: this server will not learn their outcome, which may be part of a snapshot. */
+  abandon(sessions: Iterable<SessionId> = this.#asked.keys()): void {
+    for (const session of sessions) {
+      for (const write of this.#asked.get(session) ?? []) this.#unwritten(write, "invoked");
+      this.#asked.delete(session);
+    }
+  }
+
+  #unwritten(
+    { caller: { session, user, ip }, operation, path, type }: AskedWrite,
+    result: "failure" | "invoked",
+  ): void {
+    this.#sink({ session, user, ip, operation, znode: path, znode_type: type, result });
+  }
+
+  #written(asked: AskedWrite, txn: Txn, result: ApplyResult): void {
     const { body } = txn;
-    const { session, user, ip } = who;
+    const { session, user, ip } = asked.caller;
     const failed = body.type === OpCode.error || result.err !== 0 || result.results?.some(({ err }) => err !== 0);
-    if (failed === true)
-      this.#sink({ session, user, ip, operation, znode: asked?.path, znode_type: asked?.type, result: "failure" });
+    if (failed === true) this.#unwritten(asked, "failure");
     else if (result.results !== null) {
       const repeated = shorten(user, LONGEST_REPEATED_USER);
       let shown = user;
@@ -101,17 +134,26 @@ export class Audit {
       }
     } else {
       const acl = body.type === OpCode.setACL ? body.acl.map(aclText).join(",") : undefined;
-      const znode = operation === "reconfig" ? "/zookeeper/config" : (result.path ?? asked?.path);
-      this.#sink({ session, user, ip, operation, znode, znode_type: asked?.type, acl, result: "success" });
+      const operation = OPERATIONS.get(body.type) ?? asked.operation;
+      const znode = "path" in body ? body.path : asked.path;
+      this.#sink({ session, user, ip, operation, znode, znode_type: asked.type, acl, result: "success" });
     }
   }
 
   /** Every server reports the ephemeral znodes that were deleted with a session. */
   sessionClosed(session: SessionId, paths: readonly string[]): void {
+    this.abandon([session]);
     const operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
     for (const znode of paths)
       this.#sink({ session: formatSessionId(session), user: this.#self, operation, znode, result: "success" });
   }
+}
+
+function pathIn(op: number, body: Buffer): string | undefined {
+  if (op === OpCode.reconfig) return "/zookeeper/config";
+  if (op === OpCode.multi || body.length < 4) return undefined;
+  const end = 4 + body.readInt32BE(0);
+  return end > 4 && end <= body.length ? body.toString("utf8", 4, end) : undefined;
 }
 
 /** Caches the beginning of the last line, because the writes of one client often follow each other. */
@@ -138,14 +180,11 @@ function beginningOf({ session, user, ip }: AuditEvent): string {
   return lastBeginning;
 }
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the expression searches for control characters
-const CONTROLS = /[\x00-\x1f\x7f-\x9f\u2028\u2029]/g;
-
-/** Escapes tabs and line breaks, so that a name cannot imitate other fields. */
+/** Escapes tabs, line breaks and other controls, so that a name cannot imitate other fields. */
 function oneField(text: string): string {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    if (code < 0x20 || (code > 0x7e && (code < 0xa0 || code > 0x2027))) return text.replace(CONTROLS, escaped);
+    if (code < 0x20 || code > 0x7e) return escapeControls(text.replace(/[\t\n\r]/g, escaped));
   }
   return text;
 }
@@ -162,8 +201,8 @@ export interface AuditedCaller {
   readonly ids: readonly Id[];
 }
 
-function callerOf(connection: ClientConnection): AuditedCaller {
-  const { audited, authInfo: ids } = connection;
+function callerOf(connection: ClientConnection, ids: readonly Id[]): AuditedCaller {
+  const { audited } = connection;
   if (audited !== null && audited.ids === ids) return audited;
   const { sessionId, remote } = connection;
   const caller = { session: formatSessionId(sessionId), user: usersOf(ids), ip: remote.host, ids };
@@ -172,10 +211,11 @@ function callerOf(connection: ClientConnection): AuditedCaller {
 }
 
 /** Names from digest logins without their hashes, then the address. */
-function usersOf(ids: readonly Id[]): string {
+export function usersOf(ids: readonly Id[]): string {
   const name = ({ scheme, id }: Id): string => (scheme === "digest" ? (id.split(":")[0] ?? id) : id);
   return [...ids.filter(({ scheme }) => scheme !== "ip"), ...ids.filter(({ scheme }) => scheme === "ip")]
     .map(name)
+    .filter((user) => user !== "")
     .join(",");
 }
 

@@ -1,6 +1,5 @@
 import type { Id } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import type { AskedWrite } from "./audit.ts";
 import { COSTLY_WORK } from "./cost.ts";
 
 const SLAB_BYTES = 65_536;
@@ -77,8 +76,6 @@ export class PendingRequest {
   authInfo: readonly Id[] = NOBODY;
   /** Whether it is a sync that the ensemble has answered. */
   completed = false;
-  /** For the audit log, if it is enabled. */
-  asked: AskedWrite | null = null;
   next: PendingRequest | null = null;
 
   constructor(

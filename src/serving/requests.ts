@@ -78,6 +78,7 @@ export class Requests {
 
   /** Submits all unanswered requests to the leader. `newEpoch`: whether a different leader may have received them. */
   open(upstream: Upstream, newEpoch: boolean): void {
+    this.#options.audit?.abandon();
     this.#upstream = upstream;
     this.#keepsWrites = upstream.mode !== "standalone";
     this.nowMs = this.#options.environment.monotonicMs();
@@ -175,6 +176,7 @@ export class Requests {
 
   /** A write of the session was applied: replies if it came from this connection, then executes waiting reads. */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
+    this.#options.audit?.applied(txn, result);
     if (this.orphans.size > 0 && this.orphans.take(txn)) return;
     const head = connection?.queue.head;
     if (connection === undefined || head === undefined || head === null) return;
@@ -189,7 +191,6 @@ export class Requests {
     const writer = connection.output();
     const size = writeTxnReply(writer, txn, result, this.#options.database);
     this.replied(connection, head.op, head.xid, txn.zxid, size, head.receivedMs);
-    this.#options.audit?.written(connection, head.op, head.asked, txn, result);
     this.#advance(connection);
   }
 
@@ -346,8 +347,6 @@ export class Requests {
   /** The request's record is `bytes[start, end)`. */
   #submit(connection: ClientConnection, request: PendingRequest, bytes: Buffer, start: number, end: number): void {
     this.#options.counters.writes++;
-    const { audit } = this.#options;
-    if (audit !== null) request.asked = audit.asked(request.op, bytes, start, end);
     connection.work += WORK_OF_WRITE + request.work;
     if (isCostly(request)) this.#turn.writesUnderWay++;
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
@@ -424,6 +423,7 @@ export class Requests {
     const { xid: cxid, op, authInfo } = request;
     const { sessionId } = connection;
     const ask = { sessionId, cxid, op, body: bytes.subarray(start, end), authInfo, owner: upstream.serverId };
+    if (upstream.mode !== "read-only") this.#options.audit?.asked(connection, ask);
     if (op !== OpCode.sync) return upstream.submit(ask);
     this.#syncs.push({ connection, request });
     upstream.sync(ask);
