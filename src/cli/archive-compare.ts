@@ -1,9 +1,11 @@
 /** `zoetrope compare A B`: lists the nodes that differ between two directories or snapshots. */
+
 import { parseArgs } from "node:util";
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { differences } from "../archive/compare.ts";
 import type { DataDirectory } from "../archive/data-directory.ts";
 import { Refusal } from "../archive/refusal.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import type { Database } from "../tree/database.ts";
 import { momentOf, openDirectory, type Place, placeOf } from "./archive-places.ts";
 
@@ -40,7 +42,7 @@ export async function compare(args: readonly string[]): Promise<number> {
   for (const { path, only, what } of differences(a.tree, b.tree)) {
     count++;
     const where = only === "first" ? `only in ${one}` : `only in ${other}`;
-    process.stdout.write(`${path}  ${only === null ? what.join("; ") : where}\n`);
+    process.stdout.write(`${escapeControls(path)}  ${only === null ? what.join("; ") : where}\n`);
   }
   process.stdout.write(count === 0 ? "The nodes are the same.\n" : `${count} nodes differ.\n`);
   return count === 0 ? 0 : 1;

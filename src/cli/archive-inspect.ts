@@ -1,4 +1,5 @@
 /** `zoetrope inspect WHERE`: shows the content of logs and snapshots, and who wrote a node. */
+
 import { parseArgs } from "node:util";
 import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { DataDirectory } from "../archive/data-directory.ts";
@@ -6,6 +7,7 @@ import { nodesBelow } from "../archive/nodes.ts";
 import { Refusal } from "../archive/refusal.ts";
 import { aclText, dataText, describeTxn, NodeStory } from "../archive/txn-text.ts";
 import { decodeTxn, type Txn, timeOfEntry } from "../protocol/txn.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import type { LogFile, SnapshotFile } from "../storage/file-names.ts";
 import type { Database } from "../tree/database.ts";
 import { momentOf, openDirectory, placeOf } from "./archive-places.ts";
@@ -45,7 +47,8 @@ export async function inspect(args: readonly string[]): Promise<number> {
     (values.help === true ? process.stdout : process.stderr).write(HELP);
     return values.help === true ? 0 : 2;
   }
-  const print: Print = (row, text) => process.stdout.write(`${values.json ? JSON.stringify(row) : text}\n`);
+  const print: Print = (row, text) =>
+    process.stdout.write(`${escapeControls(values.json ? JSON.stringify(row) : text)}\n`);
   const { dirs, file } = placeOf(where);
   await using open = openDirectory(dirs);
   const { directory } = open;

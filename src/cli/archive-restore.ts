@@ -1,4 +1,5 @@
 /** `zoetrope restore BACKUP`: restores an earlier state of the tree into an empty directory or a running ensemble. */
+
 import { mkdirSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { formatZxid } from "../../spec/vocabulary.ts";
@@ -11,6 +12,7 @@ import { pathProblem } from "../client/operations.ts";
 import { readClientConfiguration } from "../host/client-configuration.ts";
 import { lockDirectories } from "../host/directory-lock.ts";
 import { diskDirs } from "../host/disk.ts";
+import { escapeLines } from "../runtime/escape-controls.ts";
 import type { Database } from "../tree/database.ts";
 import { momentOf, openDirectory, placeOf } from "./archive-places.ts";
 
@@ -127,7 +129,7 @@ async function restoreInto(hosts: string, { tree }: Database, subtree: string, o
 }
 
 function say(sentence: string): void {
-  process.stdout.write(`${sentence}\n`);
+  process.stdout.write(`${escapeLines(sentence)}\n`);
 }
 
 function help(stream: NodeJS.WritableStream, exitCode: number): number {

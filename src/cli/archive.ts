@@ -1,7 +1,9 @@
 /** The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare` and `cut`. */
+
 import { Refusal } from "../archive/refusal.ts";
 import { ZooKeeperError } from "../client/errors.ts";
 import { StartError } from "../host/start-error.ts";
+import { escapeLines } from "../runtime/escape-controls.ts";
 import { ConfigError } from "../settings/config.ts";
 import { backup } from "./archive-backup.ts";
 import { compare } from "./archive-compare.ts";
@@ -28,7 +30,7 @@ function withErrorMessages(command: ArchiveCommand, failure = 1): ArchiveCommand
       const isUsage = error instanceof TypeError && "code" in error;
       if (!isUsage && !isExpected(error)) throw error;
       const { cause } = error;
-      process.stderr.write(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`);
+      process.stderr.write(escapeLines(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`));
       return isUsage ? 2 : failure;
     }
   };

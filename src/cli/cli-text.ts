@@ -1,4 +1,5 @@
 /** Formats the shell's output like zkCli (org.apache.zookeeper.cli). */
+
 import { formatSessionId, formatZxid } from "../../spec/vocabulary.ts";
 import {
   type Acl,
@@ -9,6 +10,7 @@ import {
   type WatchedEvent,
   ZooKeeperError,
 } from "../client/index.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 
 /** The output of StatPrinter. */
 export function statText(stat: Stat): string {
@@ -55,7 +57,7 @@ export function listText(names: readonly string[]): string {
 
 /** Formats each entry as `'world,'anyone`, followed by a line `: cdrwa`. */
 export function aclText(acl: readonly Acl[]): string {
-  return acl.map(({ scheme, id, perms }) => `'${scheme},'${id}\n: ${permsText(perms)}\n`).join("");
+  return acl.map(({ scheme, id, perms }) => `'${scheme},'${escapeControls(id)}\n: ${permsText(perms)}\n`).join("");
 }
 
 const PERMS = [

@@ -1,5 +1,7 @@
 /** Commands that zkCli does not have: `tree` and `watch`. */
+
 import type { ZooKeeper } from "../client/index.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import type { Command } from "./cli-commands.ts";
 import { childPath } from "./cli-tree.ts";
 
@@ -43,7 +45,7 @@ function branches({ children }: TreeNode, indent: string): string {
 function label({ name, data, ephemeral }: TreeNode): string {
   const line = (data ?? "").replace(/[\p{Cc}\ufffd]+/gu, " ").trim();
   const shown = line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line;
-  return `${name}${ephemeral ? " (ephemeral)" : ""}${shown === "" ? "" : `  ${shown}`}`;
+  return escapeControls(`${name}${ephemeral ? " (ephemeral)" : ""}${shown === "" ? "" : `  ${shown}`}`);
 }
 
 export const watch: Command = {

@@ -68,3 +68,12 @@ test("`tree` shows a subtree, and --json prints results for programs", async (t)
   expect(JSON.parse(await cli(ensemble, "--json", "ls", "/app"))).toMatchObject({ children: ["config", "workers"] });
   expect(JSON.parse(await cli(ensemble, "--json", "create", "/new"))).toBe("/new");
 });
+
+test("a terminal gets no control characters from a node, and a pipe gets its data unchanged", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "\u001b[2J\nb" } });
+  expect(await cli(ensemble, "get", "/a")).toBe("\u001b[2J\nb\n");
+  const output = Object.assign(new PassThrough(), { isTTY: true });
+  const io = { input: Readable.from([]), output, errors: output, terminal: false };
+  await runCli(["-server", ensemble.connectString, "get", "/a"], io);
+  expect(String(output.read())).toContain("\\u001b[2J\nb\n");
+});

@@ -1,7 +1,9 @@
 /** `zoetrope cli`: an interactive shell like zkCli.sh, or a single command. */
+
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { type ClientProtection, readClientConfiguration } from "../host/client-configuration.ts";
+import { escapeLines } from "../runtime/escape-controls.ts";
 import { complete } from "./cli-completion.ts";
 import { CliError } from "./cli-error.ts";
 import { Shell } from "./cli-shell.ts";
@@ -56,7 +58,7 @@ export async function cliCommand(argv: readonly string[]): Promise<number> {
  * @returns the exit code: that of the last command
  */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  const printError = (text: string): void => void io.errors.write(text);
+  const printError = (text: string): void => void io.errors.write(escapeLines(text));
   try {
     const options = parseOptions(argv);
     return await run(options, io, printError);
@@ -67,7 +69,9 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
 }
 
 async function run(options: CliOptions, io: CliIo, printError: (text: string) => void): Promise<number> {
-  const print = (text: string): void => void io.output.write(text);
+  // A terminal would obey control characters in a node's data. A pipe gets the data as it is; JSON means the same either way.
+  const escapes = options.json || ("isTTY" in io.output && io.output.isTTY === true);
+  const print = (text: string): void => void io.output.write(escapes ? escapeLines(text) : text);
   if (!options.json) print(`Connecting to ${options.server}\n`);
   let interrupting = (text: () => void): void => text();
   const shell = new Shell({

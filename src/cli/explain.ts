@@ -1,8 +1,10 @@
 /** `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers and reports incidents with their causes. */
+
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { builtFile } from "../host/admin/built-file.ts";
+import { escapeControls } from "../runtime/escape-controls.ts";
 import { type Incident, incidentsOf } from "../story/incidents.ts";
 import { leaderlessOf } from "../story/leaderless.ts";
 import { type Life, LifeReader } from "../story/lives.ts";
@@ -137,12 +139,12 @@ function reportText(incidents: readonly Incident[], notes: readonly Note[], live
   }
   if (missing.length > 0)
     lines.push(`The traces or logs of servers ${missing.join(", ")} are missing, so some causes may be unknown.`);
-  return `${lines.join("\n")}\n`;
+  return `${lines.map(escapeControls).join("\n")}\n`;
 }
 
 function jsonLines(incidents: readonly Incident[], notes: readonly Note[]): string {
   return findingsOf(incidents, notes)
-    .map((finding) => `${JSON.stringify(finding)}\n`)
+    .map((finding) => `${escapeControls(JSON.stringify(finding))}\n`)
     .join("");
 }
 

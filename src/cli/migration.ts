@@ -2,8 +2,10 @@
  * `zoetrope check-migration`: guides an operator who replaces the servers of a running Apache ZooKeeper ensemble one after
  * the other, or returns to Apache ZooKeeper. Changes nothing.
  */
+
 import { parseArgs } from "node:util";
 import { BadArguments } from "../client/errors.ts";
+import { escapeLines } from "../runtime/escape-controls.ts";
 import { checkFiles, type FilesCheck } from "./migration-files.ts";
 import { type Member, type Software, survey } from "./migration-members.ts";
 import { nameOf, planFor } from "./migration-plan.ts";
@@ -114,5 +116,5 @@ function table(members: readonly Member[]): string[] {
 }
 
 function say(...lines: readonly string[]): void {
-  process.stdout.write(`${lines.join("\n")}\n`);
+  process.stdout.write(`${escapeLines(lines.join("\n"))}\n`);
 }

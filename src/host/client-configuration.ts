@@ -28,7 +28,7 @@ export function readClientConfiguration(file: string): ClientProtection {
     else if (key === "zookeeper.sasl.clientconfig") section = value;
     else if (key !== "zookeeper.clientCnxnSocket") {
       const rule = ruleFor(key);
-      if (rule === undefined) throw new ConfigError({ file, line }, key, value, "a setting of a client");
+      if (rule === undefined) throw new ConfigError({ file, line }, key, "…", "a setting of a client");
       if (rule.apply(settings, value, DEFAULTS) === "wrong")
         throw new ConfigError({ file, line }, key, rule.secret ? "…" : value, rule.expected);
     }

@@ -2,7 +2,7 @@
  * Answers are compared with recordings of Apache ZooKeeper 3.8.0: they must have the same fields in the same format.
  */
 import { describe, expect, test } from "vitest";
-import { exampleServer, memberConfig } from "../testing/example-server-view.ts";
+import { exampleServer, memberConfig, standaloneConfig } from "../testing/example-server-view.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "./admin-commands.ts";
 import { question } from "./command.ts";
 import type { ServingMode } from "./view.ts";
@@ -97,4 +97,20 @@ test("the charts command returns only new steps", () => {
   expect(after(2000).steps).toEqual([]);
   // The client passes a step number from before the server's restart.
   expect(after(9000).steps).toHaveLength(2);
+});
+
+test.each([
+  "ssl.keyStore.password hunter2",
+  "ssl.keyStore.password=\\\n  hunter2",
+  "ssl.keyStore.password=\nhunter2",
+  "ssl.keyStore.p\\u0061ssword:hunter2",
+  "ssl.keyStore.pasword=hunter2",
+  "# ssl.keyStore.password=hunter2",
+  "dataLogDir=/log\\\nssl.keyStore.password=hunter2",
+  "zookeeper.DigestAuthenticationProvider.superDigest\tsuper:hunter2",
+])("icfg does not show the secret in %j", (line) => {
+  const server = exampleServer("standalone", { ...standaloneConfig, text: `tickTime=2000\n${line}\n` });
+  const answer = [...answerCommand(server, "icfg", () => undefined)].join("");
+  expect(answer).toContain("tickTime=2000");
+  expect(answer).not.toContain("hunter2");
 });

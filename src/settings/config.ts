@@ -104,7 +104,7 @@ class Draft {
     if (this.list.take(this.file, entry)) return;
     refuseUnsupportedProtection(place, key, value);
     const rule = ruleFor(key);
-    if (rule === undefined) this.warnings.push(unknownKey(place, key));
+    if (rule === undefined) this.warnings.push(unknownKey(place, key, value));
     else this.#apply(rule, place, key, value);
   }
 
@@ -140,8 +140,9 @@ class Draft {
       if (earlier !== undefined) this.warnings.push(repeated({ file, line }, key, earlier.line));
       if (this.list.take(file, entry)) continue;
       const version = key === "version" ? parseVersion(value) : null;
+      const shown = key === "version" || ruleFor(key)?.secret === false ? value : "…";
       if (version === null)
-        throw new ConfigError({ file, line }, key, value, "nothing but server.N, group.N, weight.N and version=<hex>");
+        throw new ConfigError({ file, line }, key, shown, "nothing but server.N, group.N, weight.N and version=<hex>");
       this.list.version = version;
     }
   }
@@ -157,7 +158,9 @@ function repeated(place: Place, key: string, earlier: number | null): string {
   return `${placeText(place)}: ${key} was already set on line ${earlier}; this line is used.`;
 }
 
-function unknownKey(place: Place, key: string): string {
+function unknownKey(place: Place, key: string, value: string): string {
+  // It may be a password that has slipped onto a line of its own.
+  if (value === "" && !isApacheOnly(key)) return `${placeText(place)}: an unknown key without a value is ignored.`;
   return isApacheOnly(key)
     ? `${placeText(place)}: ${key} is a setting of Apache ZooKeeper that has no effect here.`
     : `${placeText(place)}: unknown key ${key} is ignored.`;

@@ -25,10 +25,11 @@ test("a JAAS file is read as Java reads it", () => {
 test.for([
   ["Server { x required a=b }", "line 1: expected an option, or ;, found }"],
   ["Server {\n x required a=b; }", "line 2: expected ;, found the end of the file"],
-  ["Server {\n x a=b; };", "line 2: expected required, requisite, sufficient or optional, found a"],
-  ["# users", "line 1: # has no meaning here"],
+  ["Server {\n x a=b; };", "line 2: expected required, requisite, sufficient or optional, found a word"],
+  ['A { x required user_a "secret"; };', "line 1: expected =, found a quoted text"],
+  ["# users", "line 1: a quote is not closed, or a special character is outside of quotes"],
   ["A { };\nA { };", "line 2: there are two sections A"],
-  ['A { x required a="${user.home}"; };', "line 1: ${user.home} is a Java system property"],
+  ['A { x required a="${user.home}"; };', "line 1: ${…} is a Java system property"],
 ] as const)("an error is reported with its line: %s", ([text, message]) => {
   expect(() => parseJaasFile(text)).toThrow(message);
 });

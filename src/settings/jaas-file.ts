@@ -26,7 +26,7 @@ export function parseJaasFile(text: string): ReadonlyMap<string, readonly LoginM
   const next = (expected: string, fits: (token: Token) => boolean): string => {
     const token = tokens[at];
     if (token === undefined || !fits(token))
-      throw new JaasError(`line ${lineAt()}: expected ${expected}, found ${token?.text ?? "the end of the file"}`);
+      throw new JaasError(`line ${lineAt()}: expected ${expected}, found ${described(token)}`);
     at++;
     return token.text;
   };
@@ -57,6 +57,12 @@ export function parseJaasFile(text: string): ReadonlyMap<string, readonly LoginM
   return sections;
 }
 
+/** Never the text itself, which may be a part of a password. */
+function described(token: Token | undefined): string {
+  if (token === undefined) return "the end of the file";
+  return { sign: token.text, word: "a word", quoted: "a quoted text" }[token.kind];
+}
+
 function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
   const lexeme = /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/|"((?:[^"\\\n]|\\.)*)"|([\w.$-]+)|([{};=])|([\s\S])/gy;
@@ -65,18 +71,16 @@ function tokensOf(text: string): Token[] {
     if (quoted !== undefined) tokens.push({ text: unescaped(quoted, line), kind: "quoted", line });
     else if (word !== undefined) tokens.push({ text: word, kind: "word", line });
     else if (sign !== undefined) tokens.push({ text: sign, kind: "sign", line });
-    else if (wrong !== undefined) throw new JaasError(`line ${line}: ${wrong} has no meaning here`);
+    else if (wrong !== undefined)
+      throw new JaasError(`line ${line}: a quote is not closed, or a special character is outside of quotes`);
     line += all.split("\n").length - 1;
   }
   return tokens;
 }
 
 function unescaped(text: string, line: number): string {
-  const property = /\$\{([^}]*)\}/.exec(text);
-  if (property !== null)
-    throw new JaasError(
-      `line ${line}: \${${property[1]}} is a Java system property, and there is no Java process here`,
-    );
+  if (/\$\{[^}]*\}/.test(text))
+    throw new JaasError(`line ${line}: \${…} is a Java system property, and there is no Java process here`);
   return text.replace(/\\([0-3]?[0-7]{1,2}|.)/g, (_, escaped: string) => {
     if (/^[0-7]+$/.test(escaped)) return String.fromCharCode(Number.parseInt(escaped, 8));
     return { n: "\n", t: "\t", r: "\r", b: "\b", f: "\f" }[escaped] ?? escaped;

@@ -269,3 +269,12 @@ test("a few expired sessions are normal", () => {
   );
   expect(read(lines.join("\n")).notes).toEqual([]);
 });
+
+test.each(["code=DISK_FULL", "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer"])(
+  "a node named %j adds nothing to the story",
+  (name) => {
+    const log = recorded("zoetrope-outages-1");
+    const line = `2026-12-24T23:00:00.000Z INFO  audit user=a\toperation=create\tznode=/${name}\tresult=success`;
+    expect(read(`${log}${line}\n`)).toEqual(read(log));
+  },
+);

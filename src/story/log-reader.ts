@@ -38,9 +38,10 @@ export class LogReader {
     this.#continued = null;
     if (this.isLog && !APACHE_TELLING.test(text) && !text.includes("Z ")) return;
     const apache = APACHE_LINE.exec(text);
-    if (apache !== null) return this.#apache(apache);
     const zoetrope = ZOETROPE_LINE.exec(text);
-    if (zoetrope !== null) this.#zoetrope(zoetrope);
+    // A message may quote a client's text that looks like a line of the other format.
+    if (apache !== null && (zoetrope === null || apache.index < zoetrope.index)) this.#apache(apache);
+    else if (zoetrope !== null) this.#zoetrope(zoetrope);
   }
 
   #apache(line: RegExpExecArray): void {

@@ -6,6 +6,8 @@ import type { LogRecord } from "./log-record.ts";
 export const ZOETROPE_LINE = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (?:DEBUG|INFO|WARN|ERROR) +(.*)$/;
 const SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 const STARTS = /^Zoetrope \S+ starts /;
+/** Messages with text that a client has chosen, which must not be taken for the server's words. */
+const QUOTES_CLIENT = /^audit |^A client's login is refused|its client expects the ensemble/;
 const LOST_FOR_GOOD = /^the server stops: (\w+): /;
 
 /** The server that wrote a line, if the line names it. */
@@ -15,6 +17,7 @@ export function zoetropeServer(message: string): number | null {
 }
 
 export function readZoetropeLine(record: LogRecord, atMs: number, message: string): void {
+  if (QUOTES_CLIENT.test(message)) return;
   const value = (key: string): string => valueIn(message, key);
   if (STARTS.test(message)) {
     record.starts(atMs, (value("voters").match(/\d+/g) ?? []).map(Number));

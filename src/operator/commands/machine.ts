@@ -1,7 +1,10 @@
 /**
  * Configuration and environment of a server: conf, envi, dirs, its settings file, its latest snapshot, the trace mask.
  */
+
 import { FULL_VERSION } from "../../runtime/version.ts";
+import { ruleFor } from "../../settings/config-keys.ts";
+import { parseProperties } from "../../settings/properties.ts";
 import { CommandError, order, question } from "../command.ts";
 import type { JsonObject } from "../json.ts";
 import type { ServerView } from "../view.ts";
@@ -63,11 +66,21 @@ function ensembleSettings(view: ServerView): Setting[] {
 /** Only on standalone servers, as in Apache. Passwords are masked, because the command needs no authentication. */
 const icfg = question({
   names: ["initial_configuration", "icfg"],
-  run: ({ config }) => (config.standalone ? config.text.replace(PASSWORD, "$1********") : null),
+  run: ({ config }) => (config.standalone ? withoutSecrets(config.text) : null),
   json: (text) => ({ initial_configuration: text }),
 });
 
-const PASSWORD = /^([^#\n]*(?:password|superdigest)\w*[ \t]*[=:][ \t]*).*$/gim;
+/** The settings as the server has read them. Comments, misspelled keys and stray words may be passwords too. */
+function withoutSecrets(text: string): string {
+  const lines = parseProperties(text).map(({ key, value }) => {
+    const rule = ruleFor(key);
+    if (rule === undefined && value === "") return "";
+    const isPublic = rule?.secret === false || /^server\.\d+$/.test(key);
+    // A backslash at the end of a line makes the next setting a part of this value.
+    return `${key}=${isPublic && !/password|superdigest/i.test(value) ? value : "********"}\n`;
+  });
+  return lines.join("");
+}
 
 const envi = question({
   names: ["environment", "env", "envi"],
