@@ -1,4 +1,5 @@
 /** Changes that an operator makes on purpose while the ensemble serves: another leader, other members. */
+import { SUPER_DIGEST, SUPER_HEADERS } from "../../model-tests/support/super-user.ts";
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
@@ -12,7 +13,7 @@ const handOver: Nemesis = {
   about: "another server is made the leader, again and again (zoetrope lead)",
   kind: "process",
   changesLeader: true,
-  settings: { "admin.enableServer": "true" },
+  settings: { "admin.enableServer": "true", "DigestAuthenticationProvider.superDigest": SUPER_DIGEST },
   lacks: ({ kind, servers }) => {
     if (kind !== "zoetrope") return "Apache ZooKeeper has no such command";
     return servers < 2 ? "there is no other server" : null;
@@ -25,7 +26,7 @@ const handOver: Nemesis = {
       const leader = await field.leader();
       const successor = await field.follower();
       const url = `http://127.0.0.1:${leader.ports.admin}/commands/lead?server=${successor.id}`;
-      refusal = await fetch(url, { method: "POST", headers: { authorization: "ip" } })
+      refusal = await fetch(url, { method: "POST", headers: SUPER_HEADERS })
         .then(async (answer) => ((await answer.json()) as { error: string | null }).error)
         .catch((error: Error) => error.message);
       if (refusal === null) {

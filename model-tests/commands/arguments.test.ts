@@ -78,13 +78,17 @@ test("every npm script parses its arguments and prints its usage with runCommand
   }
 });
 
-test("a test ensemble keeps running when its output is no longer read", async () => {
+test("a test ensemble keeps running when its output is no longer read, and obeys no web page", async () => {
   const child = spawn(process.execPath, ["bin/zoetrope", "test", "--json"], { cwd: inCheckout(".") });
   onTestFinished(() => void child.kill());
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   child.stdout.destroy();
   const { control } = JSON.parse(line.toString()) as { readonly control: string };
   expect((await fetch(`${control}/ready`, { method: "POST" })).status).toBe(200);
+  expect((await fetch(`${control}/reset`)).status).toBe(405);
+  expect((await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } })).status).toBe(
+    403,
+  );
   const unknown = await fetch(`${control}/nope`, { method: "POST" });
   expect(await unknown.json()).toEqual({
     error: expect.stringMatching(/^There is no command "nope"; there are advance, expire, .*, state\.$/),

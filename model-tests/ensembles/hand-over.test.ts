@@ -1,19 +1,23 @@
 /** `zoetrope lead N` on real processes. */
+
 import { expect, test } from "vitest";
 import { connect } from "../../src/client/index.ts";
 import { zoetrope } from "../support/command.ts";
 import { type Ensemble, type EnsembleOptions, startEnsemble } from "../support/ensemble.ts";
 import { apacheClassPath } from "../support/installed.ts";
 import { freePorts } from "../support/ports.ts";
+import { SUPER_LOGIN, SUPER_SETTING } from "../support/super-user.ts";
 import { until } from "../support/until.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
+
+const lead = (...args: string[]) => zoetrope("lead", "--auth", `digest:${SUPER_LOGIN}`, ...args);
 
 /** An ensemble whose AdminServers are open. `admin`: their addresses. */
 async function operated(options: Partial<EnsembleOptions> = {}): Promise<{ ensemble: Ensemble; admin: string }> {
   const ports = await freePorts(3);
   const ensemble = await startEnsemble({
     servers: 3,
-    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1"],
+    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1", SUPER_SETTING],
     ownSettings: ({ id }) => [`admin.serverPort=${ports[id - 1]}`],
     ...options,
   });
@@ -31,7 +35,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   const writers = await Promise.all(ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`)));
   for (const successor of [1, 2, 3, 1]) {
     const before = await ensemble.leader();
-    const outcome = await zoetrope("lead", String(successor), "--admin", admin);
+    const outcome = await lead(String(successor), "--admin", admin);
     if (before.id === successor) {
       expect(outcome).toEqual({ exitCode: 1, output: expect.stringContaining(`Server ${successor} already leads`) });
       continue;
@@ -43,11 +47,11 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   }
   const [, second = "", third = ""] = admin.split(",");
   const nobody = `127.0.0.1:${(await freePorts(1))[0]}`;
-  expect(await zoetrope("lead", "3", "--admin", `${nobody},${second}`)).toEqual({
+  expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
     exitCode: 1,
     output: `${nobody}: no answer: connect ECONNREFUSED ${nobody}.\n${second}: Only the leader can do this: server 1.\nName the leader's AdminServer with --admin.`,
   });
-  expect(await zoetrope("lead", "4", "--admin", `${third},${admin}`)).toEqual({
+  expect(await lead("4", "--admin", `${third},${admin}`)).toEqual({
     exitCode: 1,
     output: expect.stringContaining("The leader has not changed: server 4 is not a voting member of this ensemble."),
   });
@@ -74,11 +78,11 @@ test.skipIf(apacheClassPath === null)(
       ensemble.startAll();
       await ensemble.serves();
     }
-    let outcome = await zoetrope("lead", "1", "--admin", admin);
+    let outcome = await lead("1", "--admin", admin);
     // The others wait only 200 ms for the successor's vote. If it is late, the command says so and can be repeated.
     if (outcome.output.includes("Server 3 was elected instead")) {
       await ensemble.serves();
-      outcome = await zoetrope("lead", "1", "--admin", admin);
+      outcome = await lead("1", "--admin", admin);
     }
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
     expect((await ensemble.leader()).id).toBe(1);

@@ -62,6 +62,9 @@ function parseOptions(args: readonly string[]): { servers: string; "client-port"
 
 /** The configuration of a single server has no server lines, so that it is standalone. */
 export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
+  const origins = plan.members.flatMap(({ adminPort }) =>
+    [HOST, "localhost"].map((host) => `http://${host}:${adminPort}`),
+  );
   const lines = [
     "# Overwritten by every `zoetrope start`. To change it, make a copy.",
     "tickTime=2000",
@@ -74,6 +77,8 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
     "4lw.commands.whitelist=*",
     `admin.serverAddress=${HOST}`,
     `admin.serverPort=${member.adminPort}`,
+    "zoetrope.adminClients=local",
+    `zoetrope.adminOrigins=${origins.join(",")}`,
   ];
   if (plan.members.length > 1)
     for (const { id, quorumPort, electionPort } of plan.members)

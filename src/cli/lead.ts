@@ -1,5 +1,7 @@
 /** `zoetrope lead SERVER`: makes this server the leader of its running ensemble. */
+
 import { parseArgs } from "node:util";
+import { escapeControls } from "../runtime/escape-controls.ts";
 
 const HELP = `Usage: zoetrope lead [OPTIONS] SERVER
 
@@ -7,13 +9,13 @@ Makes the server with this number (its myid) the leader. Clients keep their conn
 
   --admin HOST:PORT,…    AdminServers of the ensemble; the present leader must be among them (127.0.0.1:8080).
                          With https:// in front of an address, TLS is used
-  --auth SCHEME:CREDENTIALS
-                         such as digest:super:password, if not everybody has all permissions for /
+  --auth digest:USER:PASSWORD
+                         the super user (DigestAuthenticationProvider.superDigest in zoo.cfg); required
 `;
 
 const OPTIONS = {
   admin: { type: "string", default: "127.0.0.1:8080" },
-  auth: { type: "string", default: "ip" },
+  auth: { type: "string" },
   help: { type: "boolean", short: "h" },
 } as const;
 
@@ -48,6 +50,12 @@ export async function leadCommand(args: readonly string[]): Promise<number> {
     process.stderr.write(`SERVER is the number of one server, such as 2, not "${given}"; see zoetrope lead --help\n`);
     return 2;
   }
+  if (values.auth === undefined || !/^digest:\P{Cc}+$/u.test(values.auth)) {
+    process.stderr.write(
+      "Only the super user may do this: give --auth digest:USER:PASSWORD; see zoetrope lead --help\n",
+    );
+    return 2;
+  }
   const problems: string[] = [];
   let leaderIsElsewhere = false;
   for (const address of values.admin.split(",")) {
@@ -62,7 +70,7 @@ export async function leadCommand(args: readonly string[]): Promise<number> {
     if (status !== MISDIRECTED && status !== 0) break;
   }
   if (leaderIsElsewhere) problems.push("Name the leader's AdminServer with --admin.");
-  process.stderr.write(`${problems.join("\n")}\n`);
+  process.stderr.write(`${problems.map(escapeControls).join("\n")}\n`);
   return 1;
 }
 
@@ -73,8 +81,8 @@ function parsed(args: readonly string[]) {
 /** Status 0: the server did not answer, or does not know the command, like Apache ZooKeeper. */
 async function ask(address: string, successor: string, auth: string): Promise<Answer> {
   const base = /^https?:\/\//.test(address) ? address : `http://${address}`;
-  // `digest:user:password` as the header `digest user:password`
-  const authorization = auth.replace(":", " ");
+  // `digest:user:password` as the header `digest user:password`, in UTF-8
+  const authorization = Buffer.from(auth.replace(":", " ")).toString("latin1");
   try {
     const response = await fetch(`${base}/commands/lead?server=${successor}`, {
       method: "POST",
@@ -82,7 +90,8 @@ async function ask(address: string, successor: string, auth: string): Promise<An
       signal: AbortSignal.timeout(PATIENCE_MS),
     });
     const text = await response.text();
-    const error = text.startsWith("{") ? (JSON.parse(text) as Answer).error : `HTTP status ${response.status}`;
+    const reason = response.status === 403 ? `: ${text.replace(/\.\n$/, "")}` : "";
+    const error = text.startsWith("{") ? (JSON.parse(text) as Answer).error : `HTTP status ${response.status}${reason}`;
     const isKnown = text.startsWith("{") && error?.startsWith("Unknown command") !== true;
     return { status: isKnown ? response.status : 0, error };
   } catch (error) {

@@ -2,11 +2,13 @@
  * `zoetrope test`: an in-memory ensemble for tests in any language. Clients connect to its ports; it is controlled by
  * POST requests with JSON.
  */
+
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { parseArgs } from "node:util";
 import type { SessionId } from "../../spec/vocabulary.ts";
+import { foreignPage } from "../host/admin/callers.ts";
 import { type Duration, type EnsembleSnapshot, TestEnsemble, type Tree } from "../testing/index.ts";
 
 const HOST = "127.0.0.1";
@@ -157,6 +159,12 @@ function sessionId(text: string | undefined): SessionId {
 }
 
 async function answer(commands: Readonly<Record<string, Command>>, request: IncomingMessage) {
+  if (foreignPage(request.headers, { names: ["localhost"], origins: [], aliases: false }) !== null)
+    return {
+      status: 403,
+      body: { error: `Commands are accepted only at ${HOST} or localhost, and not from web pages.` },
+    };
+  if (request.method !== "POST") return { status: 405, body: { error: "Commands are POST requests." } };
   const name = (request.url ?? "").slice(1);
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined) {

@@ -71,7 +71,9 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   const ended = new Promise<number>((resolve) => {
     end = resolve;
   }).finally(release);
-  let host = new ServerHost(config, report);
+  // It outlasts a restore, which replaces the host.
+  const audit = config.auditEnabled ? openAuditLog(config, report) : null;
+  let host = new ServerHost(config, report, audit);
   let replacing = false;
   let stopping = false;
   const run = (): void => {
@@ -84,12 +86,14 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
         return await replaceTree(config, database, environment);
       } finally {
         replacing = false;
-        host = new ServerHost(config, report);
+        host = new ServerHost(config, report, audit);
         run();
       }
     };
     void host.ended.then((code) => {
-      if (!replacing) end(code);
+      if (replacing) return;
+      audit?.close();
+      end(code);
     });
     host.start();
     if (stopping) host.input({ type: "STOP" });
@@ -130,7 +134,7 @@ class ServerHost {
   #performing = false;
   #exited = false;
 
-  constructor(config: ServerConfig, report: Reporter) {
+  constructor(config: ServerConfig, report: Reporter, audit: AuditLog | null) {
     this.#report = report;
     let end: (code: number) => void = () => {};
     this.ended = new Promise((resolve) => {
@@ -138,7 +142,6 @@ class ServerHost {
     });
     this.#end = end;
     const trace = config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
-    const audit = config.auditEnabled ? openAuditLog(config, report) : null;
     this.#audit = audit;
     this.#trace = trace;
     const lists = new MembershipFiles({ file: config.file, serverId: config.serverId, report });
@@ -168,6 +171,10 @@ class ServerHost {
       handOver: (successor) => this.input({ type: "HAND_OVER_ORDERED", successor }),
       replaceTree: (database) => this.replaceTree(database),
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
+      audit: (event) => {
+        this.#audit?.add(event);
+        this.#audit?.flush();
+      },
     });
     const { view } = this.#server;
     const endCollections = collectWhenIdle(() => view.clientMemory.now().totalBytes);
@@ -307,7 +314,7 @@ class ServerHost {
     this.#sockets.closeAll();
     for (const close of this.#closers) close();
     this.#trace?.close();
-    this.#audit?.close();
+    this.#audit?.flush();
     this.#end(code);
   }
 }

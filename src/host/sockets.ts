@@ -262,6 +262,6 @@ function isNotYetHere(host: string, { code = "" }: NodeJS.ErrnoException): boole
 }
 
 /** IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`; ACLs and operators use `1.2.3.4`. */
-function plainAddress(address: string): string {
+export function plainAddress(address: string): string {
   return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
 }

@@ -2,7 +2,9 @@
  * What operator commands can read of a server (ServerView) and do to it (ServerActions). The view is read-only and
  * computed on demand, so a command that receives only the view cannot change anything.
  */
+
 import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
+import type { Authentication } from "../auth/authentication.ts";
 import type { RemoteAddress } from "../boundary/io.ts";
 import type { ServerSpec } from "../membership/server-address.ts";
 import type { LeaderView, SyncedLearnerView } from "../replication/leader-view.ts";
@@ -25,8 +27,8 @@ export interface ServerView {
    */
   peerState(): string;
   peerChart(): ChartView;
-  /** Whether somebody with these credentials has all permissions for `/`; null if the credentials are invalid. */
-  mayDoAll(scheme: string, credentials: Buffer, host: string): boolean | null;
+  /** The rules by which clients log in. */
+  readonly authentication: Pick<Authentication, "prove" | "admits" | "enforcedSchemes">;
   /** Whether the disk is full and writes are waiting. */
   diskIsFull(): boolean;
   /** The charts of the server itself, with their present states. */

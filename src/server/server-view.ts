@@ -11,11 +11,8 @@ import type {
   SessionsView,
   WatchesView,
 } from "../operator/view.ts";
-import { Perms } from "../protocol/opcodes.ts";
 import type { ClientConnection } from "../serving/client-connection.ts";
 import type { Server, ServerOptions } from "./server.ts";
-
-const EVERY_PERMISSION = [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN];
 
 /** ZooTrace's default. */
 const DEFAULT_TRACE_MASK = 306n;
@@ -27,12 +24,7 @@ export function operatedServer(server: Server, options: ServerOptions): Operated
   return {
     view: {
       ...viewOf(server, host, environment, () => traceMask),
-      mayDoAll: (scheme, credentials, remoteHost) => {
-        const ids = authentication.prove(scheme, credentials, { host: remoteHost, port: 0 });
-        if (ids === null || ids === "elsewhere") return null;
-        const { database } = server;
-        return EVERY_PERMISSION.every((permission) => database.allows(database.tree.root, permission, ids));
-      },
+      authentication,
     },
     acts: {
       resetStatistics: () => server.counters.reset(),
@@ -52,7 +44,7 @@ function viewOf(
   host: HostFacts,
   environment: Environment,
   traceMask: () => bigint,
-): Omit<ServerView, "mayDoAll"> {
+): Omit<ServerView, "authentication"> {
   const { config, counters, database, service, member } = server;
   const peer = member.peer;
   return {

@@ -22,6 +22,8 @@ export interface AdminSettings {
   readonly restoreIntervalMs: number;
   /** Browsers that may connect as clients through the live page. "local": only those on this machine. */
   readonly adminClients: "local" | "all" | "none";
+  /** URLs of the ensemble's AdminServers: their host names are accepted, and their pages may use this server. */
+  readonly adminOrigins: readonly string[];
   /** Java class name, as in Apache's configurations. The name of a Prometheus provider enables the exporter. */
   readonly metricsProviderClass: string | null;
   readonly metricsHttpPort: number;
@@ -42,7 +44,8 @@ export const ADMIN_DEFAULTS: AdminSettings = {
   adminSnapshotEnabled: true,
   adminRestoreEnabled: true,
   restoreIntervalMs: 300_000,
-  adminClients: "local",
+  adminClients: "none",
+  adminOrigins: [],
   metricsProviderClass: null,
   metricsHttpPort: 7000,
   metricsHttpHost: null,
@@ -54,6 +57,15 @@ const CLIENTS = { local: "local", all: "all", none: "none" } as const;
 const path = {
   expected: "a path such as /commands",
   parse: (value: string) => (/^\/[^\s?#*]+$/.test(value) ? value.replace(/\/+$/, "") : undefined),
+};
+
+const origins = {
+  expected: "a comma separated list of URLs without a path, such as http://zk1.example.com:8080",
+  parse: (value: string) => {
+    const urls = value.split(",").map((url) => url.trim());
+    const isOrigin = (url: string): boolean => /^https?:\/\/[^/@*]+\/?$/.test(url) && URL.canParse(url);
+    return urls.every(isOrigin) ? urls.map((url) => new URL(url).origin) : undefined;
+  },
 };
 
 export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
@@ -69,6 +81,7 @@ export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["admin.restore.enabled", key("adminRestoreEnabled", trueFalse, true)],
   ["admin.rateLimiterIntervalInMS", key("restoreIntervalMs", integer(0, "ms"), true)],
   ["zoetrope.adminClients", key("adminClients", words("local, all or none", CLIENTS))],
+  ["zoetrope.adminOrigins", key("adminOrigins", origins)],
   ["metricsProvider.className", key("metricsProviderClass", text("a class name"))],
   ["metricsProvider.httpPort", key("metricsHttpPort", port)],
   ["metricsProvider.httpHost", key("metricsHttpHost", address)],

@@ -76,7 +76,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
       maxFileDescriptors: () => 1024,
     },
     mode: () => mode,
-    mayDoAll: () => null,
+    authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
     diskIsFull: () => false,
     charts: () => [{ name: "peer", state: mode === null ? "looking" : "leading.broadcast" }],
     peerChart: () => ({

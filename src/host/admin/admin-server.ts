@@ -24,7 +24,7 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
       path: `${commandUrl}/*`,
       handle: (request, url) =>
         refused(request) ?? {
-          headers: { "content-type": "application/json", ...sharedWithHost(request) },
+          headers: { "content-type": "application/json" },
           body: answerCommand(
             server,
             decoded(url.pathname.slice(commandUrl.length + 1)),
@@ -36,18 +36,9 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
 }
 
 /** Like Jetty, only GET and HEAD are allowed. */
-export function refused({ method, headers }: IncomingMessage): HttpAnswer | null {
-  // Some commands change something, and a malicious web site could send them through a user's browser.
-  if (headers["sec-fetch-site"] === "cross-site") return { status: 403, body: "Not for pages of other sites\n" };
+export function refused({ method }: IncomingMessage): HttpAnswer | null {
   if (method === "GET" || method === "HEAD") return null;
   return method === "TRACE" ? { status: 403, body: "" } : { status: 405, headers: { allow: "GET, HEAD" }, body: "" };
-}
-
-/** A page on the same host may read the answer, whatever its port: the live page shows several servers. */
-function sharedWithHost({ headers: { origin, host } }: IncomingMessage): Record<string, string> {
-  if (origin === undefined || host === undefined || !URL.canParse(origin) || !URL.canParse(`http://${host}`)) return {};
-  const same = new URL(origin).hostname === new URL(`http://${host}`).hostname;
-  return same ? { "access-control-allow-origin": origin, vary: "origin" } : {};
 }
 
 function livePage(): HttpAnswer {

@@ -4,11 +4,11 @@ import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { HandOverView, ServerView } from "../../operator/view.ts";
 import { exampleServer, memberConfig } from "../../testing/example-server-view.ts";
 import { handOverRoute } from "./hand-over-route.ts";
+import type { Caller } from "./http-service.ts";
 
 interface Asked {
   readonly view?: Partial<ServerView>;
   readonly method?: string;
-  readonly authorization?: string;
   readonly query?: string;
 }
 
@@ -16,16 +16,20 @@ const id = (number: number): ServerId => number as ServerId;
 const handOver = (refusal: string | null): HandOverView => ({ successor: id(2), ended: true, refusal });
 
 /** Asks server 1, which leads servers 1 and 2. `ordered`: the successors that it was given. */
-async function ask({ view, method = "POST", authorization = "digest a:b", query = "?server=2" }: Asked) {
+async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
   const server = exampleServer("leader", memberConfig);
   const ordered: number[] = [];
   const route = handOverRoute({
     path: "/commands/lead",
-    server: { ...server, view: { ...server.view, mayDoAll: () => true, leaderId: () => id(1), ...view } },
+    server: { ...server, view: { ...server.view, leaderId: () => id(1), ...view } },
     order: (successor) => ordered.push(successor),
   });
-  const request = { method, headers: authorization === "" ? {} : { authorization }, socket: {} };
-  const answer = await route.handle(request as IncomingMessage, new URL(`http://localhost/commands/lead${query}`));
+  const request = { method };
+  const answer = await route.handle(
+    request as IncomingMessage,
+    new URL(`http://localhost/commands/lead${query}`),
+    {} as Caller,
+  );
   const { error } =
     answer.body === "" ? { error: "" } : (JSON.parse(answer.body as string) as { error: string | null });
   return { status: answer.status ?? 200, error, ordered };
@@ -33,9 +37,6 @@ async function ask({ view, method = "POST", authorization = "digest a:b", query 
 
 test.each<[string, Asked, number, string]>([
   ["a page or a crawler that follows links", { method: "GET" }, 405, ""],
-  ["somebody without credentials", { authorization: "" }, 401, "Auth info is missing for the command"],
-  ["somebody with wrong credentials", { view: { mayDoAll: () => null } }, 401, "Not authenticated"],
-  ["somebody without all permissions", { view: { mayDoAll: () => false } }, 403, "Not authorized"],
   ["a request without a server", { query: "" }, 400, "The number of a server is missing: ?server=N"],
   ["the leader's own number", { query: "?server=1" }, 409, "Server 1 already leads"],
   ["a standalone server", { view: { mode: () => "standalone" } }, 409, "This server belongs to no ensemble"],

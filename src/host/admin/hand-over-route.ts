@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { OperatedServer, ServerView } from "../../operator/view.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
-import { problem, refusal } from "./snapshot-route.ts";
+import { problem } from "./snapshot-route.ts";
 
 export interface HandOverRouteOptions {
   readonly path: string;
@@ -22,10 +22,6 @@ const no = (status: number, error: string): HttpAnswer => problem(status, error,
 export function handOverRoute({ path, server: { view }, order }: HandOverRouteOptions): HttpRoute {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
-    const may = (scheme: string, credentials: Buffer): boolean | null =>
-      view.mayDoAll(scheme, credentials, request.socket.remoteAddress ?? "");
-    const refused = refusal(request.headers.authorization, may, "lead");
-    if (refused !== null) return refused;
     const text = url.searchParams.get("server") ?? "";
     if (!/^\d{1,3}$/.test(text)) return no(400, "The number of a server is missing: ?server=N");
     const successor = Number(text) as ServerId;

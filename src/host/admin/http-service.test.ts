@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { request } from "node:https";
 import { connect, type Socket } from "node:net";
@@ -13,8 +14,19 @@ import { LiveContext } from "../tls/live-context.ts";
 import { type HttpRoute, HttpService, type HttpsOptions } from "./http-service.ts";
 import { webClients } from "./web-clients.ts";
 
+const site = { names: [], origins: [], aliases: true };
+let counted = 0;
+
 const ROUTES: readonly HttpRoute[] = [
   { path: "/hello", urgent: true, handle: () => ({ body: "hello\n" }) },
+  { path: "/counted", handle: () => ({ body: `${++counted}` }) },
+  {
+    path: "/upload",
+    handle: async (request, _, caller) => {
+      caller.trust();
+      return { body: `${Buffer.concat(await request.toArray()).length} bytes` };
+    },
+  },
   { path: "/endless", handle: () => ({ body: endless() }) },
   { path: "/download", handle: () => ({ body: download }) },
   {
@@ -41,6 +53,7 @@ async function opened(
     port: 0,
     idleTimeoutMs: 5000,
     requestMs,
+    site,
     routes: ROUTES,
     https,
     failed: (error) => failures.push(error),
@@ -69,13 +82,14 @@ test("requests are answered by path, and an internal error fails only one reques
 });
 
 test("a client whose WebSocket was refused is disconnected", async () => {
-  const config = { adminClients: "none", adminAddress: null, clientPort: 2181, servers: [] } as const;
+  const config = { ...DEFAULTS, adminClients: "none" } as const;
   const service = new HttpService({
     host: "127.0.0.1",
     port: 0,
     idleTimeoutMs: 200,
+    site,
     routes: [],
-    upgrade: webClients({ config, join: () => {}, inspect: () => {} }),
+    upgrade: webClients({ config, site, join: () => {}, inspect: () => {} }),
     failed: () => {},
   });
   const port = await service.open();
@@ -140,6 +154,25 @@ test("many idle connections do not prevent a health probe", async () => {
   const { port, url } = await opened();
   for (let i = 0; i < 100; i++) await connected(port);
   expect((await fetch(url("/hello"))).status).toBe(200);
+});
+
+test("of pipelined requests only the first is executed", async () => {
+  const socket = await connected((await opened()).port);
+  socket.write("GET /counted HTTP/1.1\r\nhost: x\r\n\r\n".repeat(15_000));
+  expect((await socket.toArray()).join("")).toMatch(/^HTTP\/1.1 200 .*\r\n\r\n1$/s);
+  expect(counted).toBe(1);
+});
+
+test("new connections do not displace the upload of a trusted caller", async () => {
+  const { port, url } = await opened();
+  const socket = await connected(port);
+  socket.write("POST /upload HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\ncontent-length: 3000000\r\n\r\n");
+  await once(socket, "readable");
+  // Requests take turns, so the upload has begun when this one is answered.
+  await fetch(url("/nothing"));
+  for (let i = 0; i < 100; i++) await connected(port);
+  socket.write(Buffer.alloc(3_000_000));
+  expect((await socket.toArray()).join("")).toMatch(/3000000 bytes$/);
 });
 
 /** The answer's body, or the code of what went wrong. */

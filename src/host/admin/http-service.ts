@@ -2,14 +2,17 @@
  * The HTTP server for probes, scrapes and people. It shares the event loop with the requests of ZooKeeper's clients,
  * which have priority: answers are created and sent in slices of a few milliseconds, together they take at most a tenth
  * of the loop's time, and clients that send or read too slowly are disconnected. Node's HTTP module is loaded at the
- * first connection, so that it does not delay the start.
+ * first connection, so that it does not delay the start. A connection carries one request.
  */
+
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Socket, type Server as TcpServer } from "node:net";
 import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Server as TlsServer } from "node:tls";
 import type { LiveContext } from "../tls/live-context.ts";
+import { foreignPage, type Site } from "./callers.ts";
+import { HttpConnection, readHead } from "./http-connection.ts";
 
 export interface HttpAnswer {
   /** HTTP status; default 200. */
@@ -19,13 +22,20 @@ export interface HttpAnswer {
   readonly body: string | Iterable<string> | Readable;
 }
 
+export interface Caller {
+  /** The TCP or TLS connection; `request.socket` is only a stream. */
+  readonly socket: Socket;
+  /** The caller is authorized: the body of its request is read, and new connections do not displace this one. */
+  trust(): void;
+}
+
 export interface HttpRoute {
   /** `/livez`, or `/commands/*` for everything below. The first matching route is used. */
   readonly path: string;
-  /** For probes: the answer does not wait for other answers, so creating it must cost almost nothing. */
+  /** For probes: the answer does not wait for other answers, so it must be a string that costs almost nothing. */
   readonly urgent?: true;
-  readonly handle: (request: IncomingMessage, url: URL) => HttpAnswer | Promise<HttpAnswer>;
-  /** The answer may take long, and is sent even if the server ends meanwhile. */
+  readonly handle: (request: IncomingMessage, url: URL, caller: Caller) => HttpAnswer | Promise<HttpAnswer>;
+  /** The answer to a trusted caller may take long, and is sent even if the server ends meanwhile. */
   readonly outlivesServer?: true;
 }
 
@@ -37,8 +47,8 @@ export interface HttpsOptions {
   readonly needsCertificate: boolean;
 }
 
-/** Takes over a connection that asks for another protocol, as WebSockets do. */
-export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => Promise<void>;
+/** Takes over a connection that asks for a WebSocket. `carrier`: the TCP or TLS connection below `stream`. */
+export type Upgrade = (request: IncomingMessage, stream: Duplex, carrier: Socket) => Promise<void>;
 
 export interface HttpServiceOptions {
   /** null: all addresses. */
@@ -49,6 +59,7 @@ export interface HttpServiceOptions {
   /** Time limit in ms for a request's headers. */
   readonly requestMs?: number;
   readonly routes: readonly HttpRoute[];
+  readonly site: Site;
   /** null: plain HTTP. */
   readonly https?: HttpsOptions | null;
   /** Without this function, requests to upgrade are answered like any other. */
@@ -67,23 +78,32 @@ const REST_FACTOR = 9;
 /** On a busy machine a slice can take long without doing much; the pause after it is limited to this many ms. */
 const LONGEST_REST_MS = 250;
 
+const HEADERS = {
+  connection: "close",
+  "x-content-type-options": "nosniff",
+  // In a frame, another site could make its visitor click on the live page.
+  "x-frame-options": "DENY",
+};
+
 export class HttpService {
   readonly #options: HttpServiceOptions;
   readonly #listener: TcpServer;
-  /** In the order of their arrival. */
-  readonly #connections = new Set<Socket>();
-  /** Connections whose answers are sent after this service was closed. */
-  readonly #outliving = new Set<Socket>();
-  /** Timers that close connections without a complete request. */
-  readonly #deadlines = new Map<string, NodeJS.Timeout>();
+  /** Connections that are not trusted, by `keyOf`, in the order of their arrival. */
+  readonly #connections = new Map<string, { readonly tcp: Socket; readonly deadline: NodeJS.Timeout }>();
+  /** Trusted connections, except those whose answers are sent after this service was closed. */
+  readonly #trusted = new Set<Socket>();
+  /** Work that waits for its turn, in order. */
+  readonly #waiting = new Map<HttpConnection, (open: boolean) => void>();
+  #nextTurn: NodeJS.Timeout | null = null;
   #http: HttpServer | null = null;
-  #https: HttpServer | null = null;
+  #webSockets: HttpServer | null = null;
+  #tls: TlsServer | null = null;
   /** Monotonic time in ms until which no answer is continued. */
   #pausedUntilMs = 0;
 
   constructor(options: HttpServiceOptions) {
     this.#options = options;
-    this.#listener = createServer({ noDelay: true }, (socket) => this.#accept(socket));
+    this.#listener = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
   }
 
   /** Returns the port it listens on. @throws the error of listening, such as EADDRINUSE */
@@ -101,20 +121,26 @@ export class HttpService {
 
   close(): void {
     this.#listener.close();
-    for (const socket of this.#connections) if (!this.#outliving.has(socket)) socket.destroy();
+    for (const { tcp } of this.#connections.values()) tcp.destroy();
+    for (const tcp of this.#trusted) tcp.destroy();
   }
 
   #accept(socket: Socket): void {
     const connections = this.#connections;
-    connections.add(socket);
-    if (connections.size > MAX_CONNECTIONS) connections.values().next().value?.destroy();
+    for (const [key, { tcp }] of connections) {
+      if (connections.size < MAX_CONNECTIONS) break;
+      connections.delete(key);
+      tcp.destroy();
+    }
     const deadline = setTimeout(() => socket.destroy(), this.#options.requestMs ?? REQUEST_MS);
-    const caller = callerOf(socket);
-    this.#deadlines.set(caller, deadline);
+    const key = keyOf(socket);
+    // A paused socket does not notice that it was reset, and its client may have used the same port again.
+    connections.get(key)?.tcp.destroy();
+    connections.set(key, { tcp: socket, deadline });
     socket.once("close", () => {
       clearTimeout(deadline);
-      this.#deadlines.delete(caller);
-      connections.delete(socket);
+      if (connections.get(key)?.tcp === socket) connections.delete(key);
+      this.#trusted.delete(socket);
     });
     socket.on("error", () => socket.destroy());
     socket.setTimeout(this.#options.idleTimeoutMs, () => socket.destroy());
@@ -133,65 +159,96 @@ export class HttpService {
     });
   }
 
+  /** @param socket a TCP connection, or the TLS connection on top of one */
   #speakHttp(socket: Socket): void {
-    this.#http ??= this.#withUpgrades(process.getBuiltinModule("node:http").createServer(this.#requested));
-    // The sockets have deadlines of their own.
-    this.#http.timeout = 0;
-    this.#http.emit("connection", socket);
-    socket.resume();
-  }
-
-  #speakHttps(socket: Socket, { context, needsCertificate }: HttpsOptions): void {
-    if (this.#https === null) {
-      const auth = { requestCert: needsCertificate, rejectUnauthorized: needsCertificate };
-      const https = process
-        .getBuiltinModule("node:https")
-        .createServer({ ...context.options, ...auth }, this.#requested);
-      context.onRenewed((options) => https.setSecureContext(options));
-      https.timeout = 0;
-      this.#https = this.#withUpgrades(https);
-    }
-    this.#https.emit("connection", socket);
-  }
-
-  #withUpgrades(server: HttpServer): HttpServer {
-    const { upgrade } = this.#options;
-    if (upgrade === undefined) return server;
-    return server.on("upgrade", (request, socket, head) => {
-      clearTimeout(this.#deadlines.get(callerOf(request.socket)));
-      socket.on("error", () => socket.destroy());
-      upgrade(request, socket, head).catch((error: unknown) => {
-        socket.destroy();
-        this.#options.failed(error);
-      });
+    readHead(socket, (head) => {
+      const accepted = this.#connections.get(keyOf(socket));
+      if (accepted === undefined) return void socket.destroy();
+      const connection = new HttpConnection(accepted.tcp, socket);
+      connection.once("close", () => this.#resume(connection));
+      this.#parserFor(head).emit("connection", connection);
+      connection.push(head, "latin1");
     });
   }
 
-  readonly #requested = (request: IncomingMessage, response: ServerResponse): void => {
-    clearTimeout(this.#deadlines.get(callerOf(request.socket)));
-    void this.#serve(request, response);
-  };
+  #speakHttps(socket: Socket, { context, needsCertificate }: HttpsOptions): void {
+    if (this.#tls === null) {
+      const auth = { requestCert: needsCertificate, rejectUnauthorized: needsCertificate };
+      const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
+      tls.on("secureConnection", (secure) => this.#speakHttp(secure.on("error", () => secure.destroy())));
+      tls.on("tlsClientError", (_, secure) => secure.destroy());
+      context.onRenewed((options) => tls.setSecureContext(options));
+      this.#tls = tls;
+    }
+    this.#tls.emit("connection", socket);
+  }
+
+  /** Other upgrades than to a WebSocket are ignored: Java's HTTP client offers HTTP/2 with each request. */
+  #parserFor(head: string): HttpServer {
+    const { upgrade, failed } = this.#options;
+    const create = (): HttpServer =>
+      process.getBuiltinModule("node:http").createServer((request, response) => void this.#serve(request, response));
+    this.#http ??= create();
+    if (upgrade === undefined || !/^upgrade:[ \t]*websocket/im.test(head)) return this.#http;
+    this.#webSockets ??= create().on("upgrade", (request, stream) => {
+      this.#upgrade(request, upgrade).catch((error: unknown) => {
+        stream.destroy();
+        failed(error);
+      });
+    });
+    return this.#webSockets;
+  }
+
+  async #upgrade(request: IncomingMessage, upgrade: Upgrade): Promise<void> {
+    const connection = this.#arrived(request);
+    if (connection === null || !(await this.#turn(connection))) return;
+    connection.tcp.setTimeout(0);
+    const startMs = performance.now();
+    await upgrade(request, connection, connection.socket);
+    this.#rest(startMs);
+    if (connection.writableEnded) return;
+    await connection.pass(async (work) => {
+      if (!(await this.#turn(connection))) return;
+      const sinceMs = performance.now();
+      work();
+      this.#rest(sinceMs);
+    });
+  }
+
+  /** Ends the time limit for the request. @returns its connection; null if that is closed or has had its request */
+  #arrived(request: IncomingMessage): HttpConnection | null {
+    const connection = request.socket as Duplex as HttpConnection;
+    const accepted = this.#connections.get(keyOf(connection.tcp));
+    clearTimeout(accepted?.deadline);
+    return accepted === undefined ? null : connection;
+  }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const connection = this.#arrived(request);
+    if (connection === null) return;
     try {
       const url = urlOf(request);
       const route = this.#options.routes.find(({ path }) => fits(path, url.pathname)) ?? NOT_FOUND;
-      if (route.urgent !== true) await this.#turn();
-      if (route.outlivesServer === true) this.#keep(request.socket);
+      if (route.urgent !== true && !(await this.#turn(connection))) return;
       let startMs = performance.now();
-      let answer = route.handle(request, url);
+      const refusal = foreignPage(request.headers, this.#options.site);
+      const { origin } = request.headers;
+      if (refusal === null && origin !== undefined)
+        response.setHeader("access-control-allow-origin", origin).setHeader("vary", "origin");
+      const caller = { socket: connection.socket, trust: () => this.#trust(connection, route) };
+      let answer = refusal === null ? route.handle(request, url, caller) : { status: 403, body: `${refusal}.\n` };
       if (answer instanceof Promise) {
         this.#rest(startMs);
         answer = await answer;
         startMs = performance.now();
       }
       response.statusCode = answer.status ?? 200;
-      for (const [name, value] of Object.entries(answer.headers ?? {})) response.setHeader(name, value);
-      // Connections are not reused.
-      response.setHeader("connection", "close");
+      for (const [name, value] of Object.entries({ ...HEADERS, ...answer.headers })) response.setHeader(name, value);
       // If the file or the connection ends early, the other is closed too.
       if (answer.body instanceof Readable) pipeline(answer.body, response, () => {});
-      else await this.#send(response, answer.body, startMs);
+      // Probes do not wait, so pauses after them could add up without limit.
+      else if (route.urgent === true) response.end(answer.body);
+      else await this.#send(connection, response, answer.body, startMs);
     } catch (error) {
       this.#options.failed(error);
       if (!response.headersSent) response.writeHead(500, { connection: "close" });
@@ -199,13 +256,20 @@ export class HttpService {
     }
   }
 
-  #keep(socket: Socket): void {
-    socket.setTimeout(0);
-    this.#outliving.add(socket);
-    socket.once("close", () => this.#outliving.delete(socket));
+  #trust(connection: HttpConnection, route: HttpRoute): void {
+    const { tcp } = connection;
+    this.#connections.delete(keyOf(tcp));
+    if (route.outlivesServer === true) tcp.setTimeout(0);
+    else this.#trusted.add(tcp);
+    void connection.pass();
   }
 
-  async #send(response: ServerResponse, body: string | Iterable<string>, startMs: number): Promise<void> {
+  async #send(
+    connection: HttpConnection,
+    response: ServerResponse,
+    body: string | Iterable<string>,
+    startMs: number,
+  ): Promise<void> {
     if (typeof body === "string") {
       response.end(body);
       return this.#rest(startMs);
@@ -219,21 +283,30 @@ export class HttpService {
       slice = "";
       this.#rest(sliceStartMs);
       if (!taken) await drained(response);
-      if (response.destroyed) return;
-      await this.#turn();
+      if (!(await this.#turn(connection))) return;
       sliceStartMs = performance.now();
     }
     response.end(slice);
     this.#rest(sliceStartMs);
   }
 
-  /** Waits until work on an answer is allowed. */
-  async #turn(): Promise<void> {
-    for (let waitMs = this.#wait(); waitMs > 0; waitMs = this.#wait()) await sleep(waitMs);
+  /** Waits until work for the connection is allowed. @returns false if it was closed */
+  #turn(connection: HttpConnection): Promise<boolean> {
+    if (connection.destroyed) return Promise.resolve(false);
+    this.#nextTurn ??= setTimeout(this.#giveTurn, 0);
+    return new Promise((resolve) => this.#waiting.set(connection, resolve));
   }
 
-  #wait(): number {
-    return Math.ceil(this.#pausedUntilMs - performance.now());
+  readonly #giveTurn = (): void => {
+    const [first] = this.#waiting.keys();
+    const waitMs = Math.max(0, Math.ceil(this.#pausedUntilMs - performance.now()));
+    this.#nextTurn = first === undefined ? null : setTimeout(this.#giveTurn, waitMs);
+    if (first !== undefined && waitMs === 0) this.#resume(first);
+  };
+
+  #resume(connection: HttpConnection): void {
+    this.#waiting.get(connection)?.(!connection.destroyed);
+    this.#waiting.delete(connection);
   }
 
   #rest(sinceMs: number): void {
@@ -247,8 +320,8 @@ export class HttpService {
 const TLS_HANDSHAKE = 0x16;
 
 /** The same key for a connection and for the TLS connection on top of it. */
-function callerOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
+function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 const NOT_FOUND: HttpRoute = { path: "", handle: () => ({ status: 404, body: "Not found\n" }) };

@@ -1,20 +1,24 @@
 /** Opens the HTTP ports that the settings ask for: the AdminServer and the Prometheus endpoint. */
+
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Reporter } from "../../boundary/environment.ts";
 import type { OperatedServer } from "../../operator/view.ts";
+import type { AuditEvent } from "../../serving/audit.ts";
 import type { ServerConfig } from "../../settings/config.ts";
 import type { Database } from "../../tree/database.ts";
 import { LiveContext } from "../tls/live-context.ts";
 import { adminRoutes } from "./admin-server.ts";
+import { type Site, siteOf } from "./callers.ts";
 import { handOverRoute } from "./hand-over-route.ts";
 import { type HttpRoute, HttpService, type HttpsOptions, type Upgrade } from "./http-service.ts";
 import { inspectorRoute, sendInspection } from "./inspector.ts";
 import { metricsRoutes } from "./metrics-server.ts";
 import { restoreRoutes } from "./restore-route.ts";
 import { snapshotRoute } from "./snapshot-route.ts";
+import { forSuperUser } from "./super-user.ts";
 import { webClients } from "./web-clients.ts";
 
 /** Actions that HTTP requests can cause, in addition to the operator's commands. */
@@ -27,6 +31,8 @@ export interface HttpServiceActs {
   readonly replaceTree: (database: Database) => Promise<Zxid>;
   /** Adds a client whose bytes arrive through the AdminServer; `carrier` is the connection that transports them. */
   readonly join: (stream: Duplex, carrier: Socket) => void;
+  /** Writes a line to the audit log, if it is enabled. */
+  readonly audit: (event: AuditEvent) => void;
 }
 
 interface ServiceSettings {
@@ -36,6 +42,7 @@ interface ServiceSettings {
   readonly host: string | null;
   readonly port: number;
   readonly routes: readonly HttpRoute[];
+  readonly site: Site;
   readonly https: HttpsOptions | null;
   readonly upgrade?: Upgrade;
 }
@@ -52,7 +59,7 @@ export function openHttpServices(
   acts: HttpServiceActs,
 ): () => void {
   const https = httpsFor(config, report);
-  const services = servicesOf(server, config, https, acts).map((service) =>
+  const services = servicesOf(server, config, https, acts, report).map((service) =>
     open(service, config.adminIdleTimeoutMs, report),
   );
   return () => {
@@ -76,7 +83,11 @@ function servicesOf(
   config: ServerConfig,
   https: HttpsOptions | null,
   acts: HttpServiceActs,
+  report: Reporter,
 ): ServiceSettings[] {
+  const site = siteOf(config, config.adminAddress);
+  const restricted = (operation: string, route: HttpRoute): HttpRoute =>
+    forSuperUser(operation, route, { view: server.view, site, audit: acts.audit, report });
   const path = `${config.adminCommandUrl}/snapshot`;
   const directory = join(config.dataDir, "version-2");
   const snapshot = config.adminSnapshotEnabled
@@ -92,15 +103,21 @@ function servicesOf(
       port: config.adminPort,
       // The metrics are also available here, in case no exporter is configured.
       routes: [
-        ...snapshot,
-        ...restore,
-        handOverRoute({ path: `${config.adminCommandUrl}/lead`, server, order: acts.handOver }),
+        ...snapshot.map((route) => restricted("snapshot", route)),
+        ...restore.map((route) => restricted("restore", route)),
+        restricted("lead", handOverRoute({ path: `${config.adminCommandUrl}/lead`, server, order: acts.handOver })),
         inspectorRoute(),
         ...adminRoutes(server, config.adminCommandUrl),
         ...metricsRoutes(server, config.metricsExportProcess),
       ],
+      site,
       https,
-      upgrade: webClients({ config, join: acts.join, inspect: (webSocket) => sendInspection(server.view, webSocket) }),
+      upgrade: webClients({
+        config,
+        site,
+        join: acts.join,
+        inspect: (webSocket) => sendInspection(server.view, webSocket),
+      }),
     });
   if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true)
     services.push({
@@ -109,13 +126,14 @@ function servicesOf(
       host: config.metricsHttpHost,
       port: config.metricsHttpPort,
       routes: metricsRoutes(server, config.metricsExportProcess),
+      site: siteOf(config, config.metricsHttpHost),
       https: null,
     });
   return services;
 }
 
 function open(
-  { what, key, host, port, routes, https, upgrade }: ServiceSettings,
+  { what, key, host, port, routes, site, https, upgrade }: ServiceSettings,
   idleTimeoutMs: number,
   report: Reporter,
 ): HttpService {
@@ -128,6 +146,7 @@ function open(
     port,
     idleTimeoutMs,
     routes,
+    site,
     https,
     failed,
     ...(upgrade === undefined ? {} : { upgrade }),

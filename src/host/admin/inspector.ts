@@ -88,8 +88,8 @@ for (const address of [location.host, ...others]) {
       opened
         ? tell("has closed the connection. Reload this page to see its charts again.")
         : tell(
-            "does not send its charts. By default it only sends them to browsers on its own machine; " +
-              "zoetrope.adminClients=all in its zoo.cfg lets others in.",
+            "does not send its charts to this page: " +
+              "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.",
           ),
       tell("does not answer. Reload this page when the server runs again."),
     );

@@ -7,6 +7,7 @@ import { snapshotHeader, snapshotTrailer } from "../../storage/snapshot-format.t
 import { exampleServer, standaloneConfig } from "../../testing/example-server-view.ts";
 import { Database } from "../../tree/database.ts";
 import { TreeSnapshotter } from "../../tree/snapshot-source.ts";
+import type { Caller } from "./http-service.ts";
 import { restoreRoutes } from "./restore-route.ts";
 
 function emptySnapshot(): Buffer {
@@ -21,17 +22,16 @@ test("a tree that arrives while another one is being restored is refused", async
   const server = exampleServer("standalone");
   const [route] = restoreRoutes({
     commandUrl: "/commands",
-    server: { ...server, view: { ...server.view, mayDoAll: () => true } },
+    server,
     config: { ...standaloneConfig, restoreIntervalMs: 0 },
     replaceTree: () => new Promise((resolve) => setTimeout(() => resolve(5 as Zxid), 20)),
   });
   const restore = () => {
     const request = Object.assign(Readable.from([emptySnapshot()]), {
       method: "POST",
-      headers: { authorization: "digest a:b" },
-      socket: {},
+      headers: {},
     });
-    return route!.handle(request as unknown as IncomingMessage, new URL("http://localhost/"));
+    return route!.handle(request as unknown as IncomingMessage, new URL("http://localhost/"), {} as Caller);
   };
   const [first, second] = await Promise.all([restore(), restore()]);
   expect(first.body).toContain('"last_zxid" : 5');

@@ -8,7 +8,7 @@ import { SNAPSHOT_HEADER_BYTES } from "../../storage/snapshot-format.ts";
 import { SnapshotParser } from "../../storage/snapshot-reader.ts";
 import { Database } from "../../tree/database.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
-import { problem, refusal } from "./snapshot-route.ts";
+import { problem } from "./snapshot-route.ts";
 
 export interface RestoreRouteOptions {
   readonly commandUrl: string;
@@ -28,10 +28,6 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
   const no = (status: number, error: string): HttpAnswer => problem(status, error, "restore");
   const handle = async (request: IncomingMessage): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
-    const may = (scheme: string, credentials: Buffer): boolean | null =>
-      view.mayDoAll(scheme, credentials, request.socket.remoteAddress ?? "");
-    const refused = refusal(request.headers.authorization, may, "restore");
-    if (refused !== null) return refused;
     if (!config.adminRestoreEnabled) return no(503, "admin.restore.enabled=false");
     if (!config.standalone)
       return no(

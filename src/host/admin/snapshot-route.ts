@@ -1,7 +1,4 @@
-/**
- * `/commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): takes a snapshot and sends the file, if the client has all
- * permissions for `/`.
- */
+/** `/commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): takes a snapshot and sends the file. */
 import { createReadStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -27,10 +24,6 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
     path,
     handle: async (request, url) => {
       if (request.method !== "GET") return { status: 405, headers: { allow: "GET" }, body: "" };
-      const refused = refusal(request.headers.authorization, (scheme, credentials) =>
-        view.mayDoAll(scheme, credentials, request.socket.remoteAddress ?? ""),
-      );
-      if (refused !== null) return refused;
       if (view.mode() === null) return problem(500, "This ZooKeeper instance is not currently serving requests");
       if (!view.config.syncEnabled) return problem(500, "This observer writes no snapshots (syncEnabled=false)");
       if (underWay) return problem(429, "Rate limited: a snapshot is being taken");
@@ -52,19 +45,6 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
       }
     },
   };
-}
-
-/** `Authorization: digest user:password`; ip has no data. */
-export function refusal(
-  header: string | undefined,
-  may: (scheme: string, credentials: Buffer) => boolean | null,
-  command = "snapshot",
-): HttpAnswer | null {
-  if (header === undefined) return problem(401, "Auth info is missing for the command", command);
-  const [scheme = "", ...credentials] = header.split(" ");
-  const allowed = may(scheme, Buffer.from(credentials.join(" ")));
-  if (allowed === null) return problem(401, "Not authenticated", command);
-  return allowed ? null : problem(403, "Not authorized", command);
 }
 
 function file(zxid: number, directory: string, streaming: boolean): HttpAnswer {

@@ -50,6 +50,8 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
           "clientPortAddress=127.0.0.1",
           `admin.serverPort=${adminPort}`,
           "admin.serverAddress=127.0.0.1",
+          "zoetrope.adminClients=local",
+          `zoetrope.adminOrigins=http://${admin[0]}`,
           "initLimit=10",
           "syncLimit=5",
           ...IDS.map((each) => `server.${each}=127.0.0.1:${portsOf(each)[2]}:${portsOf(each)[3]}`),
@@ -59,7 +61,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
         return startServer(file);
       }),
     );
-    browser = await chromium.launch({ executablePath });
+    browser = await chromium.launch({ executablePath, args: ["--host-resolver-rules=MAP foreign.example 127.0.0.1"] });
   }, 120_000);
 
   afterAll(async () => {
@@ -96,6 +98,24 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       .toMatch(/Server \d to Server \d: PROPOSAL ×\d+ 0x1000/);
     await zk.close();
     expect(errors).toEqual([]);
+  }, 60_000);
+
+  test("a site whose name resolves to a server gets no answers and no WebSocket", async () => {
+    const page = await browser.newPage();
+    const rebound = admin[0]!.replace("127.0.0.1", "foreign.example");
+    await page.goto(`http://${rebound}/`);
+    for (const address of [rebound, admin[0]]) {
+      const got = await page.evaluate(async (address) => {
+        const socket = new WebSocket(`ws://${address}/client`);
+        const opened = new Promise((resolve) => {
+          socket.onopen = () => resolve(true);
+          socket.onerror = () => resolve(false);
+        });
+        const answer = await fetch(`http://${address}/commands/conf`).catch(() => null);
+        return [answer?.ok === true, await opened];
+      }, address);
+      expect(got).toEqual([false, false]);
+    }
   }, 60_000);
 
   test("the inspector's page passes the charts of all servers to Stately's inspector", async () => {

@@ -3,8 +3,7 @@ import { useEffect, useReducer, useState } from "preact/hooks";
 import { childOf, type Selected, Znodes } from "./znodes.ts";
 
 const NOT_LET_IN =
-  "The server does not take this page as a client. By default only browsers on the server's own machine may be one; " +
-  "zoetrope.adminClients=all in its zoo.cfg lets others in.";
+  "The server does not take this page as a client: see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
 
 export function ZnodeBrowser({ url }: { readonly url: string }) {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
