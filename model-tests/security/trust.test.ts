@@ -120,7 +120,16 @@ function openAdminServer(settings: Settings): Promise<number> {
   const context = new LiveContext(config.quorumTls, "ssl.quorum.", ignore);
   context.close();
   const https = { context, required: true, needsCertificate: true };
-  const service = new HttpService({ host: HOST, port: 0, idleTimeoutMs: 5000, routes: [], https, failed: ignore });
+  const site = { names: [], origins: [], aliases: true };
+  const service = new HttpService({
+    host: HOST,
+    port: 0,
+    idleTimeoutMs: 5000,
+    routes: [],
+    site,
+    https,
+    failed: ignore,
+  });
   onTestFinished(() => service.close());
   return service.open();
 }

@@ -9,6 +9,7 @@ import { pathProblem } from "../client/operations.ts";
 import { readClientConfiguration } from "../host/client-configuration.ts";
 import { lockDirectories } from "../host/directory-lock.ts";
 import { removeMarks } from "../host/directory-marks.ts";
+import { escapeLines } from "../runtime/escape-controls.ts";
 import { firstZxidAfter } from "../storage/new-history.ts";
 import type { Database } from "../tree/database.ts";
 import { environment, historyOf, makePrivate, momentOf, openDirectory } from "./archive-places.ts";
@@ -127,7 +128,7 @@ async function restoreInto(hosts: string, { tree }: Database, subtree: string, o
 }
 
 function say(sentence: string): void {
-  process.stdout.write(`${sentence}\n`);
+  process.stdout.write(`${escapeLines(sentence)}\n`);
 }
 
 function help(stream: NodeJS.WritableStream, exitCode: number): number {

@@ -81,7 +81,9 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   const ended = new Promise<number>((resolve) => {
     end = resolve;
   }).finally(release);
-  let host = new ServerHost(config, report);
+  // It outlasts a restore, which replaces the host.
+  const audit = config.auditEnabled ? openAuditLog(config, report) : null;
+  let host = new ServerHost(config, report, audit);
   let replacing = false;
   /** The beginning of the last restored history, which the server may not have loaded yet. */
   let restored = 0;
@@ -99,12 +101,14 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
         return zxid;
       } finally {
         replacing = false;
-        host = new ServerHost(config, report);
+        host = new ServerHost(config, report, audit);
         run();
       }
     };
     void host.ended.then((code) => {
-      if (!replacing) end(code);
+      if (replacing) return;
+      audit?.close();
+      end(code);
     });
     host.start();
     if (stopping) host.input({ type: "STOP" });
@@ -146,7 +150,7 @@ class ServerHost {
   #performing = false;
   #exited = false;
 
-  constructor(config: ServerConfig, report: Reporter) {
+  constructor(config: ServerConfig, report: Reporter, audit: AuditLog | null) {
     this.#report = report;
     let end: (code: number) => void = () => {};
     this.ended = new Promise((resolve) => {
@@ -154,7 +158,6 @@ class ServerHost {
     });
     this.#end = end;
     const trace = config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
-    const audit = config.auditEnabled ? openAuditLog(config, report) : null;
     this.#audit = audit;
     this.#trace = trace;
     const lists = new MembershipFiles(config, report);
@@ -189,6 +192,10 @@ class ServerHost {
       handOver: (successor) => this.input({ type: "HAND_OVER_ORDERED", successor }),
       replaceTree: (database, epoch) => this.replaceTree(database, epoch),
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
+      audit: (event) => {
+        this.#audit?.add(event);
+        this.#audit?.flush();
+      },
     });
     const { view } = this.#server;
     const endCollections = collectWhenIdle(() => view.clientMemory.now().totalBytes);
@@ -328,7 +335,7 @@ class ServerHost {
     this.#sockets.closeAll();
     for (const close of this.#closers) close();
     this.#trace?.close();
-    this.#audit?.close();
+    this.#audit?.flush();
     // A write that is still under way must not land in the files of the next server, or of a restore.
     const end = (): void => this.#end(code);
     this.#disk.close().then(end, end);
