@@ -223,7 +223,7 @@ export class LearnerHandlerRig extends RecordingRig {
   #sent(effect: ChartEffect): string[] {
     if (this.#raw) return [];
     const zxid = effect["packet"] === "UPTODATE" ? -1 : makeZxid(effect["epoch"] as number, 0);
-    const data = { LEADERINFO: "00010000", NEWLEADER: Buffer.from(CONFIG).toString("hex"), UPTODATE: "" };
+    const data = { LEADERINFO: "00010000", NEWLEADER: Buffer.from(CONFIG).toString("hex"), UPTODATE: "01" };
     return [`packet ${effect["packet"]} ${zxid} ${data[effect["packet"] as keyof typeof data]}`];
   }
 
