@@ -1,6 +1,6 @@
 /** Keys of the AdminServer and of the metrics exporter. */
 import { type KeyRule, key, strict } from "./key-rule.ts";
-import { address, flag, integer, port, text, trueFalse, words } from "./value-kinds.ts";
+import { address, flag, integer, MEANS_OFF, MEANS_ON, port, text, trueFalse, words } from "./value-kinds.ts";
 
 export interface AdminSettings {
   readonly adminEnabled: boolean;
@@ -69,14 +69,17 @@ const origins = {
 };
 
 export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["admin.enableServer", key("adminEnabled", { ...trueFalse, instead: () => ({ value: true, called: "true" }) }, true)],
+  [
+    "admin.enableServer",
+    strict(key("adminEnabled", { ...trueFalse, instead: () => ({ value: true, called: "true" }) }, true), MEANS_ON),
+  ],
   ["admin.serverPort", key("adminPort", port, true)],
   ["admin.serverAddress", strict(key("adminAddress", address, true))],
   ["admin.commandURL", key("adminCommandUrl", path, true)],
   ["admin.idleTimeout", key("adminIdleTimeoutMs", integer(1, "ms"), true)],
   ["admin.portUnification", key("adminPortUnification", flag, true)],
-  ["admin.forceHttps", key("adminForceHttps", flag, true)],
-  ["admin.needClientAuth", key("adminNeedClientAuth", flag, true)],
+  ["admin.forceHttps", strict(key("adminForceHttps", flag, true), MEANS_OFF)],
+  ["admin.needClientAuth", strict(key("adminNeedClientAuth", flag, true), MEANS_OFF)],
   ["admin.snapshot.enabled", key("adminSnapshotEnabled", flag, true)],
   ["admin.restore.enabled", key("adminRestoreEnabled", flag, true)],
   ["admin.rateLimiterIntervalInMS", key("restoreIntervalMs", integer(0, "ms"), true)],

@@ -1,6 +1,6 @@
 /** Keys of the audit log. */
-import { type KeyRule, key } from "./key-rule.ts";
-import { flag, text, words } from "./value-kinds.ts";
+import { type KeyRule, key, strict } from "./key-rule.ts";
+import { flag, MEANS_OFF, text, words } from "./value-kinds.ts";
 
 export interface AuditSettings {
   readonly auditEnabled: boolean;
@@ -13,7 +13,7 @@ export interface AuditSettings {
 export const AUDIT_DEFAULTS: AuditSettings = { auditEnabled: false, auditFile: null, auditFormat: "text" };
 
 export const AUDIT_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["audit.enable", key("auditEnabled", flag, true)],
+  ["audit.enable", strict(key("auditEnabled", flag, true), MEANS_OFF)],
   // In Apache ZooKeeper, these are settings of the logging framework.
   ["zoetrope.auditFile", key("auditFile", text("a file"))],
   ["zoetrope.auditFormat", key("auditFormat", words("text or json", { text: "text", json: "json" } as const))],

@@ -2,7 +2,7 @@
 import type { HashAlgorithm } from "../boundary/cryptography.ts";
 import { type NameRules, parseNameRules } from "./auth-to-local.ts";
 import { type KeyRule, key, strict } from "./key-rule.ts";
-import { digest, flag, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
+import { digest, flag, MEANS_OFF, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
 
 export interface AuthSettings {
   /** Whether clients can log in with a user name and a password (`DigestAuthenticationProvider.enabled`). */
@@ -121,9 +121,9 @@ export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["DigestAuthenticationProvider.superDigest", key("superDigest", digest, true)],
   ["ensembleAuthName", key("ensembleNames", names, true)],
   ["X509AuthenticationProvider.superUser", key("x509SuperUser", text("the subject of a certificate"), true)],
-  ["enforce.auth.enabled", key("enforceAuth", flag, true)],
+  ["enforce.auth.enabled", strict(key("enforceAuth", flag, true), MEANS_OFF)],
   ["enforce.auth.schemes", strict(key("enforceAuthSchemes", schemes, true))],
-  ["sessionRequireClientSASLAuth", key("sessionRequireClientSaslAuth", flag, true)],
+  ["sessionRequireClientSASLAuth", strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF)],
   ["allowSaslFailedClients", key("allowSaslFailedClients", flag, true)],
   ["java.security.auth.login.config", key("jaasFile", text("a file"))],
   ["sasl.serverconfig", key("saslServerSection", text("a section of the JAAS file"), true)],

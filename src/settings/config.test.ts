@@ -344,6 +344,7 @@ test("the super user may have any name", () => {
 test.each([
   ["zookeeper.ssl.ocsp=TRUE", "false"],
   ["ssl.quorum.ocsp=true", "0"],
+  ["ssl.ocsp=yes", "no"],
   ["metricsProvider.httpsPort=7443", "-1"],
   ["metricsProvider.ssl.need.client.auth=true", "false"],
   ["ssl.authProvider=own", "x509"],
@@ -369,6 +370,23 @@ describe("incomplete protection prevents the start", () => {
     ["authProvider.1=com.example.Custom", "authProvider.1=com.example.Custom is wrong"],
   ])("%s", (lines, message) => {
     expect(failure(`${ensemble}${lines}`).message).toContain(message);
+  });
+
+  test.each([
+    ["enforce.auth.enabled", "yes", "no"],
+    ["sessionRequireClientSASLAuth", "true # for all", ""],
+    ["admin.forceHttps", "on", "OFF"],
+    ["admin.needClientAuth", "1", "0"],
+    ["audit.enable", '"true"', "no"],
+    ["admin.enableServer", "no", "yes"],
+  ])("%s=%s would do the opposite of what it says", (key, wrong, harmless) => {
+    expect(failure(`${ensemble}${key}=${wrong}`).message).toContain(`${key}=${wrong} is wrong`);
+    expect(parseConfig(`${ensemble}${key}=${harmless}`, "zoo.cfg").warnings).toHaveLength(1);
+  });
+
+  test("schemes that are not enforced cause a warning", () => {
+    const { warnings } = parseConfig(`${ensemble}enforce.auth.schemes=sasl`, "zoo.cfg");
+    expect(warnings).toEqual([expect.stringContaining("keeps nobody out")]);
   });
 
   test("a login between servers needs a password", () => {

@@ -35,10 +35,16 @@ export function key<K extends keyof Settings>(field: K, kind: ValueKind<Settings
   };
 }
 
-/** Makes a wrong value stop the start, because its default would leave something unprotected. */
-export function strict(rule: KeyRule): KeyRule {
+/**
+ * Makes a wrong value stop the start, because its default would leave something unprotected.
+ * @param harmless wrong values that mean the default, and so only cause a warning
+ */
+export function strict(rule: KeyRule, harmless?: RegExp): KeyRule {
   return {
     ...rule,
-    apply: (settings, value, defaults) => (rule.apply(settings, value, defaults) === "taken" ? "taken" : "wrong"),
+    apply: (settings, value, defaults) => {
+      const outcome = rule.apply(settings, value, defaults);
+      return outcome === "taken" || harmless?.test(value) === true ? outcome : "wrong";
+    },
   };
 }

@@ -63,7 +63,11 @@ export function enforcedAuthSchemes(
   warn: (warning: string) => void,
 ): readonly string[] {
   const { sessionRequireClientSaslAuth, enforceAuth, enforceAuthSchemes } = settings;
-  if (!sessionRequireClientSaslAuth && !enforceAuth) return [];
+  if (!sessionRequireClientSaslAuth && !enforceAuth) {
+    if (enforceAuthSchemes.length > 0)
+      warn("enforce.auth.schemes keeps nobody out until enforce.auth.enabled=true is set.");
+    return [];
+  }
   const schemes = sessionRequireClientSaslAuth ? ["sasl"] : enforceAuthSchemes;
   if (schemes.length === 0)
     throw missing(

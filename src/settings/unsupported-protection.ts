@@ -3,8 +3,9 @@
  * that was requested. Remove a line here when its setting is implemented.
  */
 import { ConfigError, type Place } from "./config-error.ts";
+import { MEANS_OFF } from "./value-kinds.ts";
 
-const on = (value: string) => value.toLowerCase() === "true";
+const on = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
 const named = (value: string) => value !== "";
 const CONTEXT = "the class of Java that it names would not decide who is trusted";
 const METRICS = "anybody could read the metrics over HTTP (the AdminServer has /metrics with admin.forceHttps)";

@@ -80,6 +80,10 @@ export const trueFalse = words("true or false", { true: true, false: false });
 /** A boolean system property (Boolean.parseBoolean): everything except "true" means false. */
 export const flag: ValueKind<boolean> = { ...trueFalse, instead: () => ({ value: false, called: "false" }) };
 
+/** Words that are wrong for a boolean, but leave no doubt about what is meant; an empty value means the default. */
+export const MEANS_OFF = /^(no|off|0|)$/i;
+export const MEANS_ON = /^(yes|on|1|)$/i;
+
 /** Apache ZooKeeper compares with one exact word, so `forceSync=false` does not disable syncing. */
 export const yesNo: ValueKind<boolean> = {
   expected: "yes or no",
