@@ -1,8 +1,9 @@
 /** `npm start` as a user sees it: three servers, Ctrl-C, data that is kept, and messages if it cannot start. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../src/client/index.ts";
 import { zoetrope, zoetropeConversation } from "../support/command.ts";
@@ -47,6 +48,17 @@ test("three servers run until Ctrl-C and keep their data", {
     await start.hears(/Stopping\./);
     expect(await start.ended()).toBe(0);
   }
+});
+
+test("the printed command chooses the leader, with a private password", { timeout: 60_000 }, async () => {
+  const data = join(temporaryDirectory(), "Ann's data");
+  await using start = zoetropeConversation("start", "--client-port", await clientPort(), "--data", data);
+  const [summary] = await start.hears(READY);
+  const [, id] = /server (\d) .* follows /.exec(summary)!;
+  const [, options] = await start.hears(/bin\/zoetrope lead 1 (.*)\n/);
+  const { stdout } = await execa("sh", ["-c", `bin/zoetrope lead ${id} ${options}`]);
+  expect(stdout).toBe(`Server ${id} leads.`);
+  expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
 });
 
 test("a killed server is reported and restarted, and the others continue", { timeout: 60_000 }, async () => {

@@ -30,7 +30,7 @@ test.each([
 test("a member's generated configuration causes no warning", () => {
   const plan = planEnsemble(["--data", "/tmp/d"]);
   const { config, warnings } = withMyId(
-    parseConfig(zooCfg(plan, plan.members[1]!), "zoo.cfg", () => "a secret of enough length"),
+    parseConfig(zooCfg(plan, plan.members[1]!, "password"), "zoo.cfg", () => "a secret of enough length"),
     "2",
   );
   expect(warnings).toEqual([]);
@@ -39,7 +39,9 @@ test("a member's generated configuration causes no warning", () => {
 
 test("a single server is standalone", () => {
   const plan = planEnsemble(["--servers", "1", "--data", "/tmp/d"]);
-  expect(parseConfig(zooCfg(plan, plan.members[0]!), "zoo.cfg", () => "a secret of enough length")).toMatchObject({
+  expect(
+    parseConfig(zooCfg(plan, plan.members[0]!, "password"), "zoo.cfg", () => "a secret of enough length"),
+  ).toMatchObject({
     config: { standalone: true },
     warnings: [],
   });

@@ -1,4 +1,5 @@
 /** The servers that `zoetrope start` will run, with their ports and directories, and the zoo.cfg of each. */
+import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 
@@ -64,8 +65,13 @@ export function sessionSecretFile({ dataDir }: EnsemblePlan): string {
   return join(dataDir, "session-secret");
 }
 
+export function superPasswordFile({ dataDir }: EnsemblePlan): string {
+  return join(dataDir, "super-password");
+}
+
 /** The configuration of a single server has no server lines, so that it is standalone. */
-export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
+export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: string): string {
+  const superHash = createHash("sha1").update(`super:${superPassword}`).digest("base64");
   const origins = plan.members.flatMap(({ adminPort }) =>
     [HOST, "localhost"].map((host) => `http://${host}:${adminPort}`),
   );
@@ -79,6 +85,7 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan): string {
     `clientPort=${member.clientPort}`,
     `clientPortAddress=${HOST}`,
     `zoetrope.sessionSecretFile=${sessionSecretFile(plan).replaceAll("\\", "\\\\")}`,
+    `DigestAuthenticationProvider.superDigest=super:${superHash}`,
     "4lw.commands.whitelist=*",
     `admin.serverAddress=${HOST}`,
     `admin.serverPort=${member.adminPort}`,

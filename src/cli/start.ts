@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { lockDirectories } from "../host/directory-lock.ts";
@@ -17,6 +17,7 @@ import {
   type MemberPlan,
   planEnsemble,
   sessionSecretFile,
+  superPasswordFile,
   UsageError,
   zooCfg,
 } from "./ensemble-plan.ts";
@@ -186,6 +187,8 @@ function serverLines(plan: EnsemblePlan, modes: readonly (readonly [RunningMembe
 function introduction(plan: EnsemblePlan): string {
   const all = plan.members.map((member) => `${HOST}:${member.clientPort}`).join(",");
   const [first, ...others] = plan.members.map((member) => `${HOST}:${member.adminPort}`);
+  const password = `"$(cat '${superPasswordFile(plan).replaceAll("'", "'\\''")}')"`;
+  const lead = `bin/zoetrope lead 1 --admin ${[first, ...others].join(",")} --auth digest:super:${password}`;
   return [
     `Watch it: http://${first}/${others.length === 0 ? "" : `?with=${others.join(",")}`}`,
     `/commands, /metrics and /readyz of each server: ${[first, ...others].map((at) => `http://${at}`).join(" ")}`,
@@ -193,6 +196,7 @@ function introduction(plan: EnsemblePlan): string {
     `  bin/zoetrope cli -server ${all}`,
     `  zkCli.sh -server ${all}`,
     `  kazoo: KazooClient(hosts="${all}")`,
+    ...(others.length === 0 ? [] : ["Choose the leader:", `  ${lead}`]),
     "Ctrl-C stops it; the data is kept for the next start.",
   ].join("\n");
 }
@@ -213,18 +217,25 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
   );
   const { plan, notes } = await choosePorts(wanted);
   for (const note of notes) say(note);
-  inDirectory(plan.dataDir, () => {
-    const file = sessionSecretFile(plan);
-    if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
-  });
+  inDirectory(dataDir, () => secretIn(sessionSecretFile(plan)));
+  const superPassword = inDirectory(dataDir, () => secretIn(superPasswordFile(plan)));
   for (const member of plan.members) {
     inDirectory(member.directory, () => {
       mkdirSync(member.directory, { recursive: true });
       writeFileSync(join(member.directory, "myid"), `${member.id}\n`);
-      writeFileSync(join(member.directory, "zoo.cfg"), zooCfg(plan, member));
+      writeFileSync(join(member.directory, "zoo.cfg"), zooCfg(plan, member, superPassword));
     });
   }
   return { plan, release };
+}
+
+/** Creates the secret if the file is missing, or was left empty by a crash. */
+function secretIn(file: string): string {
+  const known = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+  if (known !== "") return known;
+  const secret = randomBytes(32).toString("hex");
+  writeFileSync(file, `${secret}\n`, { mode: 0o600, flush: true });
+  return secret;
 }
 
 /** @throws UsageError with one sentence if the files cannot be written */
