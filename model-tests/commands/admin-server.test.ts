@@ -75,6 +75,7 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   expect(metrics).toMatch(/^znode_count 6\.0$/m);
   expect(metrics).toMatch(/^zoetrope_request_seconds_count\{operation="create\w*",\} 1\.0$/m);
 
+  expect(await (await get("/commands/lead")).json()).toMatchObject({ command: "leader" });
   expect((await get("/commands/snapshot")).status).toBe(401);
   const taken = await get("/commands/snapshot", SUPER_HEADERS);
   const name = `snapshot.${Number(taken.headers.get("last_zxid")).toString(16)}`;

@@ -37,7 +37,8 @@ export function handOverRoute({ path, server: { view }, order }: HandOverRouteOp
     order(successor);
     return outcome(view, successor);
   };
-  return { path, handle };
+  // With GET, `lead` is Apache's short name for the command `leader`.
+  return { path, method: "POST", handle };
 }
 
 /** A client that knows the other servers' addresses can ask them (`zoetrope lead`). */

@@ -32,6 +32,8 @@ export interface Caller {
 export interface HttpRoute {
   /** `/livez`, or `/commands/*` for everything below. The first matching route is used. */
   readonly path: string;
+  /** Requests with another method are left to the routes after this one. */
+  readonly method?: string;
   /** For probes: the answer does not wait for other answers, so it must be a string that costs almost nothing. */
   readonly urgent?: true;
   readonly handle: (request: IncomingMessage, url: URL, caller: Caller) => HttpAnswer | Promise<HttpAnswer>;
@@ -228,7 +230,7 @@ export class HttpService {
     if (connection === null) return;
     try {
       const url = urlOf(request);
-      const route = this.#options.routes.find(({ path }) => fits(path, url.pathname)) ?? NOT_FOUND;
+      const route = this.#options.routes.find((route) => fits(route, request, url)) ?? NOT_FOUND;
       if (route.urgent !== true && !(await this.#turn(connection))) return;
       let startMs = performance.now();
       const refusal = foreignPage(request.headers, this.#options.site);
@@ -330,7 +332,8 @@ function urlOf({ url = "/" }: IncomingMessage): URL {
   return URL.canParse(url, "http://localhost") ? new URL(url, "http://localhost") : new URL("http://localhost/");
 }
 
-function fits(path: string, asked: string): boolean {
+function fits({ path, method }: HttpRoute, request: IncomingMessage, { pathname: asked }: URL): boolean {
+  if (method !== undefined && method !== request.method) return false;
   return path.endsWith("*") ? asked.startsWith(path.slice(0, -1)) : asked === path;
 }
 
