@@ -81,6 +81,15 @@ test("requests are answered by path, and an internal error fails only one reques
   expect((await fetch(url("/hello"))).status).toBe(200);
 });
 
+test.each([
+  [100, 200],
+  [1000, 431],
+])("a request with %i headers gets status %i", async (count, status) => {
+  const socket = await connected((await opened()).port);
+  socket.write(`GET /hello HTTP/1.1\r\nhost: x\r\n${"a:\r\n".repeat(count)}\r\n`);
+  expect(String(await once(socket, "data"))).toContain(`HTTP/1.1 ${status} `);
+});
+
 test("a client whose WebSocket was refused is disconnected", async () => {
   const config = { ...DEFAULTS, adminClients: "none" } as const;
   const service = new HttpService({

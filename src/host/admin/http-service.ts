@@ -72,6 +72,8 @@ export interface HttpServiceOptions {
 
 /** At this limit, a new connection closes the oldest one, so that idle connections cannot block probes. */
 const MAX_CONNECTIONS = 64;
+/** A head is parsed without waiting for a turn, and thousands of short lines would take milliseconds. */
+const MAX_HEAD_LINES = 128;
 const REQUEST_MS = 10_000;
 const SLICE_MS = 4;
 const SLICE_CHARACTERS = 65_536;
@@ -167,6 +169,8 @@ export class HttpService {
       const accepted = this.#connections.get(keyOf(socket));
       if (accepted === undefined) return void socket.destroy();
       const connection = new HttpConnection(accepted.tcp, socket);
+      if (head.split("\n", MAX_HEAD_LINES + 1).length > MAX_HEAD_LINES)
+        return void connection.end("HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n");
       connection.once("close", () => this.#resume(connection));
       this.#parserFor(head).emit("connection", connection);
       connection.push(head, "latin1");
