@@ -72,6 +72,10 @@ export async function restore(args: readonly string[]): Promise<number> {
   );
   if (to !== undefined)
     await restoreTo(to, firstZxidAfter(await from.directory.lastZxid(), values.epoch), database, only, backup);
+  if (to !== undefined && values.epoch === undefined)
+    say(
+      "If servers have already run on an earlier restore of this backup, restore with a higher --epoch instead, or their clients will get no answer.",
+    );
   if (into !== undefined) await restoreInto(into, database, only, values);
   return 0;
 }
