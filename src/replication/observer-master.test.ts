@@ -49,7 +49,7 @@ function master() {
       w.int64(SESSION);
       w.int(4000);
     });
-  return { observers, toLeader, introduce, request, resume, closed: roles.closed };
+  return { observers, toLeader, hear, introduce, request, resume, closed: roles.closed };
 }
 
 test("what a client wrote through an observer that it has left does not reach the leader; syncs do", () => {
@@ -68,4 +68,16 @@ test("only observers are served", () => {
   const { introduce, closed } = master();
   introduce(3, PacketType.FOLLOWERINFO);
   expect(closed).toEqual([3]);
+});
+
+test.for([
+  ["REVALIDATE", 0],
+  ["REVALIDATE", 8],
+  ["REVALIDATE", 13],
+  ["PING", 8],
+  ["REQUEST", 15],
+] as const)("a %s of %i bytes ends the observer's link, and does not reach the leader", ([type, length]) => {
+  const { toLeader, hear, closed } = master();
+  hear(4, PacketType[type], -1, (w) => w.rawRange(Buffer.alloc(length, 1), 0, length));
+  expect([closed, toLeader]).toEqual([[4], []]);
 });
