@@ -73,3 +73,16 @@ test("requests of a closed session are not treated as those of a local one", () 
   server.submit({ sessionId: client.sessionId, cxid: 9, op: 1, body, authInfo: [], owner: server.serverId });
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
+
+test("a ping during a slow upgrade keeps the session alive", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect(18_000);
+  server.immediate = false;
+  client.send(request(1, ...op.create("/lock", { flags: 1 })));
+  server.pass(10_000);
+  client.send(request(-2, ...op.ping));
+  server.immediate = true;
+  server.commit();
+  server.pass(12_000);
+  expect(server.database.sessions.has(client.sessionId)).toBe(true);
+});

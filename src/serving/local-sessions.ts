@@ -82,8 +82,9 @@ export class LocalSessions implements Upstream {
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {
-    if (!this.#tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs()))
-      this.#role.touch(sessionId, timeoutMs);
+    this.#tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
+    // During an upgrade, the leader already counts the session's timeout.
+    if (!this.#tracker.isLocal(sessionId)) this.#role.touch(sessionId, timeoutMs);
   }
 
   renew(sessions: readonly HeardSession[]): void {
