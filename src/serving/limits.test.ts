@@ -169,3 +169,21 @@ test("the connection of a vanished client is closed, though its session may cont
   expect(server.service.watches.watchCount).toBe(0);
   expect(touch()).toBe(true);
 });
+
+test("the holder of a lock gets its answers after a slow write, although its pings were not read", () => {
+  const server = new StandaloneServer();
+  const client = server.connect(12_000);
+  client.one(...op.create("/lock", { data: Buffer.alloc(20 * KB), flags: 1 }));
+  server.immediate = false;
+  flood(client, 1, op.setData("/", ""));
+  flood(client, 1500, op.getData("/lock"));
+  for (let turn = 0; turn < 10; turn++) server.pass(500);
+  expect(client.paused).toBe(true);
+  server.commit();
+  server.endTurn();
+  expect(takeBytes(client)).toBeGreaterThan(HIGH_WATER_BYTES / 2);
+  // If it does not accept them, nothing keeps its session alive.
+  server.immediate = true;
+  for (let second = 0; second < 15; second++) server.pass(1000);
+  expect(server.database.sessions.has(client.sessionId)).toBe(false);
+});

@@ -54,6 +54,8 @@ export class PausedConnections {
       if (isLate || this.#awaitsWrite(connection) || !this.#limits.allows(connection)) {
         again ||= isLate || isRunnable(connection.queue.head);
         turn.someWait ||= isCostly(connection.stash);
+        // Its answers may wait for a lease, and its pings for those answers. It has accepted all earlier output.
+        if (connection.outputOfTurn > 0 && !connection.writing) heard(connection);
         waiting.push(connection);
         continue;
       }
