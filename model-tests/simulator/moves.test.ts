@@ -4,6 +4,7 @@ import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/protocol/error-codes.ts";
 import { JuteReader } from "../../src/protocol/jute-reader.ts";
 import { ConnectRequest, ConnectResponse } from "../../src/protocol/records.ts";
+import { ObserverMaster } from "../../src/replication/observer-master.ts";
 import { Openings } from "../../src/serving/session-opening.ts";
 import { SessionTracker } from "../../src/session/session-tracker.ts";
 import type { SimServer } from "../../src/testing/sim-server.ts";
@@ -128,4 +129,15 @@ test.for([
   const planted = plant().mockImplementation(() => {});
   onTestFinished(() => planted.mockRestore());
   expect(await moveAway(from, "a write", meanwhile, 1)).toBe("old");
+});
+
+test.for([true, false])("an observer keeps its clients only if the next leader records moves: %s", async (records) => {
+  const world = await ensemble(1);
+  const client = await dial(world, world.servers.find(({ server }) => server?.view.mode() === "observer")!);
+  await client(greeting(0n));
+  const next = vi.spyOn(ObserverMaster.prototype, "recordsMoves", "get").mockReturnValue(records);
+  onTestFinished(() => next.mockRestore());
+  world.leader()!.crash(false);
+  await world.run(3000);
+  expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
 });

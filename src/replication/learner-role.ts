@@ -110,6 +110,8 @@ export class LearnerRole implements Upstream {
     const rest = this.history?.takeRest();
     this.history = null;
     this.broadcast = broadcast;
+    // Apache's leader cannot tell an observer from its master, to which a client that seems to be here may have moved.
+    if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
     clients.open(this, this.chart.context.newEpoch, rest?.entries.at(-1)?.zxid);
     if (rest !== undefined) {
       for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
