@@ -40,8 +40,9 @@ async function dial(world: World, { name }: SimServer) {
 
 const headerOf = (reply: JuteReader | undefined) => ({ xid: reply?.int(), zxid: reply?.long(), err: reply?.int() });
 
-async function ensemble(seed: number): Promise<World> {
-  const world = new World({ seed, servers: 5, observers: 1, config: "preAllocSize=64\nobserverMasterPort=2191" });
+async function ensemble(seed: number, settings = ""): Promise<World> {
+  const config = `preAllocSize=64\nobserverMasterPort=2191\n${settings}`;
+  const world = new World({ seed, servers: 5, observers: 1, config });
   world.start();
   expect(await world.until(() => world.serving().length === 6, 10_000)).toBe(true);
   return world;
@@ -140,4 +141,20 @@ test.for([true, false])("an observer keeps its clients only if the next leader r
   world.leader()!.crash(false);
   await world.run(3000);
   expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
+});
+
+test("a local session ends if its observer's last master may still have its write", async () => {
+  const world = await ensemble(1, "localSessionsEnabled=true");
+  const observer = world.servers.find(({ server }) => server?.view.mode() === "observer")!;
+  const master = world.server(observer.server!.member.learnsFrom!);
+  const connect = async (id: bigint) => {
+    const send = await dial(world, observer);
+    return { send, id: ConnectResponse.read((await send(greeting(id)))[0]!).sessionId };
+  };
+  const [writer, idle] = [await connect(0n), await connect(0n)];
+  master.pause();
+  await writer.send(SET_OLD);
+  world.network.reset(observer.name, master.name);
+  await world.run(3000);
+  expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
 });

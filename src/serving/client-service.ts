@@ -231,6 +231,10 @@ export class ClientService {
     this.#newcomersWaitMs = Number.POSITIVE_INFINITY;
     this.#leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
+    const { orphans } = this.#requests;
+    // In a new epoch, writes to the last leader that are not committed by now never will be.
+    if (!newEpoch) this.#locals?.lostWritesOf(orphans.keys());
+    orphans.clear();
     this.#openings.open(upstream, newEpoch);
   }
 
@@ -398,6 +402,7 @@ export class ClientService {
     this.#holdsOutput = false;
     this.#leases.serve(null);
     this.#openings.close();
+    this.#locals?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }
 

@@ -96,6 +96,14 @@ export class LocalSessions implements Upstream {
     this.#tracker.forget(sessionId);
   }
 
+  /**
+   * These sessions have unanswered writes, which an observer's last master may still pass on. The leader cannot refuse them,
+   * because a local session has no moves. So the session ends.
+   */
+  lostWritesOf(sessionIds: Iterable<SessionId>): void {
+    if (this.#upstream?.mode === "observer") for (const id of sessionIds) this.#tracker.forget(id);
+  }
+
   expire(nowMs: number): void {
     for (const id of this.#tracker.expire(nowMs)) {
       this.#tracker.forget(id);

@@ -83,8 +83,6 @@ export class Requests {
     this.nowMs = this.#options.environment.monotonicMs();
     for (const connection of this.#connections.all.values())
       if (connection.queue.head !== null) this.#submitAgain(connection, newEpoch);
-    // Writes to the last leader that are not committed by now never will be.
-    this.orphans.clear();
   }
 
   /** Writes and syncs wait for the next role. */
