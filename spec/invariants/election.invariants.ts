@@ -159,8 +159,9 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   {
     id: "E5",
     name: "ClockNeverGoesBack",
-    sentence: "The round of a running server never decreases.",
-    happens: anyServer((_, before, after) => {
+    sentence: "The round of a running server never decreases, except that a non-voter begins each election in round 0.",
+    happens: anyServer(({ quorum }, before, after) => {
+      if (!isVoter(quorum, after.self) && before.phase === "settled" && after.round === 0) return false;
       return before.phase !== "idle" && after.phase !== "idle" && after.round < before.round;
     }),
   },
