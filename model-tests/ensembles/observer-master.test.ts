@@ -92,7 +92,10 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
   const { log } = ensemble.server(4);
   expect(log).toContain("changing from the leader to a follower that accepts observers");
   // All voters have the same address here, so the observer may take server 1 for another one.
-  expect(log).toMatch(/the observer master is lost master=(\d) reason="server \1 closed the connection"/);
+  // The kernel resets the connection if the killed master had unread input.
+  expect(log).toMatch(
+    /the observer master is lost master=(\d) reason="(server \1 closed the connection|\w+ E(CONNRESET|PIPE))"/,
+  );
   expect(log).not.toContain("the leader is lost");
 });
 

@@ -188,6 +188,15 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
       clientSetting("of two servers", 200, { servers: 2, credentials: false }),
       clientSetting("of one server, with credentials", 200, { servers: 1, credentials: true }),
       clientSetting("of one server, with a login", 190, { servers: 1, credentials: false, login: true }),
+      {
+        ...clientSetting("that logs in to write", 190, {
+          servers: 1,
+          credentials: false,
+          login: true,
+          writableFirst: true,
+        }),
+        similar: true,
+      },
     ],
   },
   {

@@ -30,7 +30,7 @@ await runCommand(USAGE, async (args) => {
       ["sessions/MC6 intruder", 2_000],
       ["watches/MC8 one-shot", 2_000],
     ],
-    walkRounds: 12,
+    walkRounds: 40,
     told: say,
   });
   const data: CoverageData = { charts, unfired: UNFIRED };

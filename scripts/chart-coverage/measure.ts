@@ -13,7 +13,7 @@ import { explore } from "../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../model-tests/checker/model.ts";
 import { group } from "../../model-tests/checker/report.ts";
 import { chartSamples } from "../../model-tests/parity/samples.ts";
-import { STEPS, walks } from "../../model-tests/parity/walk.ts";
+import { RUNS, STEPS, walks } from "../../model-tests/parity/walk.ts";
 import { CHARTS_UNDER_TEST } from "../../model-tests/paths/charts-under-test.ts";
 import { cover } from "../../model-tests/paths/cover.ts";
 import { chaos } from "../../model-tests/simulator/chaos.ts";
@@ -124,7 +124,7 @@ function walked({ walkRounds, told }: MeasureOptions): Fired {
     }
     fired.set(machine.id, new Set([...coverage.taken].filter(([, count]) => count > 0).map(([key]) => key)));
   }
-  told(`${walkRounds * 100} walks through each of ${fired.size} charts`);
+  told(`${walkRounds * RUNS} walks through each of ${fired.size} charts`);
   return fired;
 }
 

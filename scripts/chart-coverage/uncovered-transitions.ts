@@ -6,8 +6,6 @@ export const UNFIRED: Readonly<Record<string, Readonly<Record<string, string>>>>
   peer: {
     "leading.discovery.awaitingFollowers always#0":
       "after 2 097 151 epochs; spec/peer/peer.test.ts takes it with such an epoch",
-    "following.discovery.connecting LEADER_CONNECT_FAILED#1":
-      "after half a second of refused connections; spec/peer/peer.test.ts takes it",
   },
   "learner-handler": {
     "awaitingNewLeaderAck ACK#2":

@@ -25,6 +25,8 @@ export interface ClientVariant {
   readonly credentials: boolean;
   /** Whether every connection starts with a SASL login. */
   readonly login?: boolean;
+  /** Whether the first login is at a server that accepts writes. After that, read-only and writable servers alternate. */
+  readonly writableFirst?: boolean;
 }
 
 export const CLIENT_TIMEOUT_MS = 30_000;
@@ -77,11 +79,12 @@ export class ClientRig extends RecordingRig {
   #authSent = false;
   /** Whether a login is in progress, and what the server has granted before. */
   #logsIn = false;
-  #readOnlyGranted = false;
+  #readOnlyGranted: boolean;
 
   constructor(variant: ClientVariant) {
     super();
     this.#variant = variant;
+    this.#readOnlyGranted = variant.writableFirst ?? false;
     this.#names = ["a", "b", "c"].slice(0, variant.servers);
     this.#core = new ConnectionCore({
       servers: this.#addresses(),
