@@ -11,4 +11,7 @@ export const UNFIRED: Readonly<Record<string, Readonly<Record<string, string>>>>
     "awaitingNewLeaderAck ACK#2":
       "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
   },
+  "server-connection": {
+    "established OVERFLOWED#0": "after 16 MiB of events that nobody reads; src/serving/limits.test.ts writes them",
+  },
 };
