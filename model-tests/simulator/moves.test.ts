@@ -158,3 +158,26 @@ test("a local session ends if its observer's last master may still have its writ
   await world.run(3000);
   expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
 });
+
+test.for([true, false])("a follower keeps its clients only if the last leader recorded moves: %s", async (recorded) => {
+  const world = await ensemble(1);
+  const follower = world.server(1);
+  const client = await dial(world, follower);
+  await client(greeting(0n));
+  follower.server!.member.roles.learner!.connection.recordsMoves = recorded;
+  world.leader()!.crash(false);
+  await world.run(500);
+  expect(await client(SET_OLD)).toHaveLength(recorded ? 1 : 0);
+});
+
+test("a client that returns is not answered before a quorum has its move", async () => {
+  const world = await ensemble(1);
+  const leader = world.leader()!;
+  const { sessionId } = ConnectResponse.read((await (await dial(world, world.server(1)))(greeting(0n)))[0]!);
+  const others = world.servers.filter((server) => server !== leader);
+  for (const server of others) server.pause();
+  const client = await dial(world, leader);
+  expect(await client(greeting(sessionId))).toEqual([]);
+  for (const server of others) server.resume();
+  expect(await client(SET_OLD)).toHaveLength(2);
+});

@@ -192,3 +192,10 @@ test("a handler of a result may start the next operation on the same file", asyn
   });
   expect(readFileSync(path("f"), "utf8")).toBe("x".repeat(20));
 });
+
+test("closing waits for the writes that are under way", async () => {
+  await perform(list("log"));
+  void perform(write("log.1", 0, "one"), write("log.1", 3, "two"));
+  await disk.close();
+  expect(readFileSync(join(root, "logs/version-2/log.1"), "utf8")).toBe("onetwo");
+});

@@ -79,3 +79,11 @@ test("many packets end a connection during the handshake, but not after it", () 
   for (const { hear } of peers) for (let i = 0; i < 17; i++) hear(PacketType.PING, 0);
   expect(peers.map(({ handler }) => handler.chart.done)).toEqual([true, false]);
 });
+
+// Otherwise a deposed leader could take old reports for a quorum's answers.
+test("a report of sessions answers no ping", () => {
+  const { handler, hear } = synchronized();
+  handler.chart.send({ type: "SERVING" });
+  hear(PacketType.PING, -1, Buffer.alloc(12));
+  expect(handler.pingsAnswered).toBe(0);
+});

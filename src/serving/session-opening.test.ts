@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import { closeSession, create, getData, ping } from "../../model-tests/support/raw-requests.ts";
-import { frame, StandaloneServer } from "../../model-tests/support/standalone-server.ts";
+import { connectRequest, frame, request, StandaloneServer } from "../../model-tests/support/standalone-server.ts";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { OpCode } from "../protocol/opcodes.ts";
+import { ConnectRequest } from "../protocol/records.ts";
+import { MOVE_CXID } from "../protocol/session-move.ts";
 import { sessionPassword } from "../protocol/session-password.ts";
 import { decodeTxn } from "../protocol/txn.ts";
 
@@ -288,4 +291,43 @@ test("connections above maxClientCnxns from one address are closed at once", () 
   expect(server.accept("10.0.0.1").closed).toBe(false);
   expect(server.accept("10.0.0.1").closed).toBe(true);
   expect(server.counters.connectionsRejected).toBe(2);
+});
+
+test("a client that returns is answered after the writes of its last connection", () => {
+  const server = new StandaloneServer();
+  const first = server.connect();
+  server.immediate = false;
+  first.ask(...create("/old"));
+  const second = server.accept();
+  expect(second.connect({ sessionId: first.sessionId })).toBeNull();
+  server.commit();
+  server.endTurn();
+  expect(second.greeting()?.sessionId).toBe(first.sessionId);
+});
+
+test("a write behind a ConnectRequest is refused if the session already has a connection that was opened later", () => {
+  const server = new StandaloneServer();
+  const { sessionId } = server.connect();
+  const abandoned = server.accept();
+  server.accept().connect({ sessionId });
+  const greeting = frame((writer) => ConnectRequest.write(writer, connectRequest({ sessionId })));
+  abandoned.send(Buffer.concat([greeting, request(1, ...create("/old"))]));
+  expect([abandoned.replies().at(-1), abandoned.closed]).toMatchObject([{ err: ErrorCode.CONNECTIONLOSS }, true]);
+});
+
+test("a waiting connection is not confirmed by the answer for its predecessor, and ends at a second move", () => {
+  const server = new StandaloneServer();
+  const { sessionId } = server.connect();
+  const move = { sessionId, cxid: MOVE_CXID, op: OpCode.error, body: ZEROS, authInfo: [], owner: server.serverId };
+  server.revalidates = false;
+  server.accept().connect({ sessionId });
+  const waiting = server.accept();
+  waiting.connect({ sessionId });
+  server.submit(move);
+  server.service.revalidated(sessionId, true);
+  server.endTurn();
+  expect([waiting.greeting(), waiting.closed]).toEqual([null, false]);
+  server.submit(move);
+  server.endTurn();
+  expect([waiting.greeting(), waiting.closed]).toEqual([null, true]);
 });
