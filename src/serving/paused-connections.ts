@@ -55,7 +55,7 @@ export class PausedConnections {
         again ||= isLate || isRunnable(connection.queue.head);
         turn.someWait ||= isCostly(connection.stash);
         // Its answers may wait for a lease, and its pings for those answers. It has accepted all earlier output.
-        if (connection.outputOfTurn > 0 && !connection.writing) heard(connection);
+        if (!isLate && connection.outputOfTurn > 0 && !connection.writing) heard(connection);
         waiting.push(connection);
         continue;
       }
