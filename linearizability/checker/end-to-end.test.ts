@@ -166,7 +166,11 @@ describe("a run of real processes, its leader killed", () => {
     }
     expect({ early, late }).toEqual({ early: [], late: [] });
     expect(acknowledged).toBeGreaterThan(50);
-    expect(nodesOf(dumpDatabase(treeIn(directory)))).toEqual(nodesOf(dumpModel(model)));
+    // A restore ends all sessions.
+    const restored = treeIn(directory);
+    for (const session of [...model.sessions.keys()])
+      model.write({ op: "closeSession" }, { session, zxid: restored.lastProcessedZxid, time: 0 });
+    expect(nodesOf(dumpDatabase(restored))).toEqual(nodesOf(dumpModel(model)));
   });
 
   test("is rejected if no log contains an acknowledged write", () => {
