@@ -1,6 +1,6 @@
 /** Keys of the AdminServer and of the metrics exporter. */
 import { type KeyRule, key, strict } from "./key-rule.ts";
-import { address, flag, integer, MEANS_OFF, MEANS_ON, port, text, trueFalse, words } from "./value-kinds.ts";
+import { address, flag, integer, MEANS_OFF, MEANS_ON, port, text, words } from "./value-kinds.ts";
 
 export interface AdminSettings {
   readonly adminEnabled: boolean;
@@ -68,11 +68,14 @@ const origins = {
   },
 };
 
+/** Apache opens the port for every value but false. */
+const enabled = {
+  ...words("true or false", { true: true, false: false, no: false, off: false, 0: false }),
+  instead: () => ({ value: true, called: "true" }),
+};
+
 export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
-  [
-    "admin.enableServer",
-    strict(key("adminEnabled", { ...trueFalse, instead: () => ({ value: true, called: "true" }) }, true), MEANS_ON),
-  ],
+  ["admin.enableServer", strict(key("adminEnabled", enabled, true), MEANS_ON)],
   ["admin.serverPort", key("adminPort", port, true)],
   ["admin.serverAddress", strict(key("adminAddress", address, true))],
   ["admin.commandURL", key("adminCommandUrl", path, true)],

@@ -378,10 +378,14 @@ describe("incomplete protection prevents the start", () => {
     ["admin.forceHttps", "on", "OFF"],
     ["admin.needClientAuth", "1", "0"],
     ["audit.enable", '"true"', "no"],
-    ["admin.enableServer", "no", "yes"],
+    ["admin.enableServer", "false # not needed", "yes"],
   ])("%s=%s would do the opposite of what it says", (key, wrong, harmless) => {
     expect(failure(`${ensemble}${key}=${wrong}`).message).toContain(`${key}=${wrong} is wrong`);
     expect(parseConfig(`${ensemble}${key}=${harmless}`, "zoo.cfg").warnings).toHaveLength(1);
+  });
+
+  test("admin.enableServer=no opens no port", () => {
+    expect(parseConfig(`${ensemble}admin.enableServer=no`, "zoo.cfg").config.adminEnabled).toBe(false);
   });
 
   test("schemes that are not enforced cause a warning", () => {
