@@ -22,25 +22,25 @@ const ANY = ["*"];
 /** The rooms of a server without its I/O. Each may import those above it in this list, never those below. */
 const SERVER_ROOMS = [
   "spec",
-  "src/boundary",
-  "src/runtime",
-  "src/protocol",
-  "src/store",
-  "src/tree",
-  "src/storage",
-  "src/session",
-  "src/membership",
-  "src/settings",
-  "src/auth",
-  "src/serving",
-  "src/replication",
-  "src/operator",
+  "src/common/io",
+  "src/common",
+  "src/common/protocol",
+  "src/server/tree/store",
+  "src/server/tree",
+  "src/server/persistence",
+  "src/server/sessions",
+  "src/server/replication/membership",
+  "src/server/config",
+  "src/server/auth",
+  "src/server/requests",
+  "src/server/replication",
+  "src/server/admin",
   "src/server",
 ];
 
 function serverRooms(): Record<string, Room> {
   const rooms = SERVER_ROOMS.map((name, index): [string, Room] => {
-    const packages = name === "spec" || name === "src/runtime" ? [...HARMLESS, "xstate"] : HARMLESS;
+    const packages = name === "spec" || name === "src/common" ? [...HARMLESS, "xstate"] : HARMLESS;
     return [name, { imports: SERVER_ROOMS.slice(0, index), packages, touch: "pure" }];
   });
   return Object.fromEntries(rooms);
@@ -50,29 +50,29 @@ export const ROOMS: Readonly<Record<string, Room>> = {
   ...serverRooms(),
   "src/host": { imports: SERVER_ROOMS, packages: ANY, touch: "open" },
   "src/client": {
-    imports: ["spec", "src/boundary", "src/protocol", "src/runtime", "src/client/system"],
+    imports: ["spec", "src/common/io", "src/common/protocol", "src/common", "src/client/system"],
     packages: [...HARMLESS, "xstate", "node:diagnostics_channel"],
     touch: "quiet",
   },
   // The client's sockets, clocks and logins, so that it does not depend on the host.
-  "src/client/system": { imports: ["src/protocol", "src/client"], packages: ANY, touch: "open" },
+  "src/client/system": { imports: ["src/common/protocol", "src/client"], packages: ANY, touch: "open" },
   // Inspects data directories, whether or not their server is running.
-  "src/archive": {
+  "src/cli/backup": {
     imports: [
       "spec",
-      "src/boundary",
-      "src/runtime",
-      "src/protocol",
-      "src/store",
-      "src/tree",
-      "src/storage",
+      "src/common/io",
+      "src/common",
+      "src/common/protocol",
+      "src/server/tree/store",
+      "src/server/tree",
+      "src/server/persistence",
       "src/client",
     ],
     packages: HARMLESS,
     touch: "quiet",
   },
   // APIs of other clients, implemented with ours.
-  "src/compat": { imports: ["spec", "src/client"], packages: [...HARMLESS, "node:events"], touch: "quiet" },
+  "src/client/compat": { imports: ["spec", "src/client"], packages: [...HARMLESS, "node:events"], touch: "quiet" },
   // In-memory ensembles for users' tests: production's server and client in virtual time.
   "src/testing": {
     imports: [...SERVER_ROOMS, "src/client", "src/testing/system"],
@@ -84,40 +84,40 @@ export const ROOMS: Readonly<Record<string, Room>> = {
   "src/cli": {
     imports: [
       "spec",
-      "src/boundary",
-      "src/runtime",
-      "src/protocol",
-      "src/tree",
-      "src/storage",
-      "src/settings",
+      "src/common/io",
+      "src/common",
+      "src/common/protocol",
+      "src/server/tree",
+      "src/server/persistence",
+      "src/server/config",
       "src/host",
       "src/client",
-      "src/archive",
+      "src/cli/backup",
       "src/testing",
-      "src/story",
+      "src/common/incidents",
     ],
     packages: ANY,
     touch: "open",
   },
   // Explains what happened to an ensemble, from its servers' traces.
-  "src/story": { imports: [], packages: [], touch: "pure" },
+  "src/common/incidents": { imports: [], packages: [], touch: "pure" },
   // Pages: an ensemble in a browser tab, and the live view of a running one.
   "src/web": {
     imports: [
       "spec",
-      "src/boundary",
-      "src/runtime",
-      "src/protocol",
+      "src/common/io",
+      "src/common",
+      "src/common/protocol",
       "src/client",
       "src/testing",
       "src/cli",
-      "src/story",
+      "src/common/incidents",
     ],
     packages: ANY,
     touch: "open",
   },
   "model-tests": {
-    imports: [...SERVER_ROOMS, "src/client", "src/archive", "src/testing"],
+    imports: [...SERVER_ROOMS, "src/client", "src/cli/backup", "src/testing"],
     packages: ANY,
     touch: "open",
   },
@@ -125,11 +125,11 @@ export const ROOMS: Readonly<Record<string, Room>> = {
   linearizability: {
     imports: [
       "spec",
-      "src/boundary",
-      "src/runtime",
-      "src/protocol",
-      "src/tree",
-      "src/storage",
+      "src/common/io",
+      "src/common",
+      "src/common/protocol",
+      "src/server/tree",
+      "src/server/persistence",
       "src/client",
       "model-tests",
     ],

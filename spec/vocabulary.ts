@@ -9,7 +9,7 @@ export type ServerId = number & { readonly __brand: "ServerId" };
 /** The number of a leader's term. At most 2^21 - 1, so that a zxid is a safe integer. */
 export type Epoch = number & { readonly __brand: "Epoch" };
 
-/** Transaction id: epoch * 2^32 + counter. `<` compares zxids. Only `src/protocol` knows the encoded form. */
+/** Transaction id: epoch * 2^32 + counter. `<` compares zxids. Only `src/common/protocol` knows the encoded form. */
 export type Zxid = number & { readonly __brand: "Zxid" };
 
 /** 64-bit session id, decoded once per connection. */

@@ -5,13 +5,13 @@
 import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { makeZxid, type SessionId } from "../../spec/vocabulary.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { makeTxn } from "../../src/protocol/txn.ts";
-import { ADLER_START, adler32 } from "../../src/storage/adler32.ts";
-import { snapshotName } from "../../src/storage/file-names.ts";
-import { snapshotHeader, snapshotTrailer } from "../../src/storage/snapshot-format.ts";
-import { Database } from "../../src/tree/database.ts";
-import { TreeSnapshotter } from "../../src/tree/snapshot-source.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { makeTxn } from "../../src/common/protocol/txn.ts";
+import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
+import { snapshotName } from "../../src/server/persistence/file-names.ts";
+import { snapshotHeader, snapshotTrailer } from "../../src/server/persistence/snapshot/snapshot-format.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { dataOf, nodePath, OPEN_ACL, ROOT } from "../load/requests.ts";
 
 const NODES_PER_SLICE = 5000;

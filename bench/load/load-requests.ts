@@ -1,6 +1,6 @@
 /** The requests of the sessions under load, and the znodes that they need. */
-import { writeMultiEnd, writeMultiHeader } from "../../src/protocol/multi.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
+import { writeMultiEnd, writeMultiHeader } from "../../src/common/protocol/multi.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import {
   CheckVersionRequest,
   CreateRequest,
@@ -9,7 +9,7 @@ import {
   GetDataRequest,
   SetDataRequest,
   SyncRequest,
-} from "../../src/protocol/records.ts";
+} from "../../src/common/protocol/records.ts";
 import {
   dataOf,
   type Mix,

@@ -4,9 +4,9 @@
  */
 
 import { type SessionId, ZERO_ZXID } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { ConnectRequest, CreateRequest, GetDataRequest, SetDataRequest } from "../../src/protocol/records.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { ConnectRequest, CreateRequest, GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
 
 export const ROOT = "/bench";
 export const OPEN_ACL = [{ perms: 31, scheme: "world", id: "anyone" }];

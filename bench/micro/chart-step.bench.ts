@@ -4,9 +4,9 @@
  */
 import { assign, initialTransition, setup, transition } from "xstate";
 import { chartActions } from "../../spec/chart-actions.ts";
-import { ChartRunner } from "../../src/runtime/chart.ts";
-import { initialStep, step } from "../../src/runtime/chart-step.ts";
-import { compileTable } from "../../src/runtime/compiled-table.ts";
+import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
+import { initialStep, step } from "../../src/common/charts/chart-step.ts";
+import { compileTable } from "../../src/common/charts/compiled-table.ts";
 
 type Effect = { readonly type: "a.entered" } | { readonly type: "b.entered" };
 type Event = { type: "GO" } | { type: "BACK" } | { type: "HOT" };

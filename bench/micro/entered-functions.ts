@@ -13,9 +13,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectClient } from "../../src/client/index.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
 import { startServer } from "../../src/host/start-server.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { GetDataRequest, SetDataRequest } from "../../src/protocol/records.ts";
 import { connectFrame, dataOf, frame } from "../load/requests.ts";
 
 /** Requests before the counted one, so that rare work (growing buffers, new files) is done. */

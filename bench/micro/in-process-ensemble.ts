@@ -3,12 +3,12 @@
  * timers fire when nothing else is left to do. This measures only the cost of the server's own code.
  */
 
-import type { DiskEffect, DiskInput } from "../../src/boundary/disk-io.ts";
-import type { Environment } from "../../src/boundary/environment.ts";
-import type { Effect, Effects, Input, ListenPort } from "../../src/boundary/io.ts";
+import type { DiskEffect, DiskInput } from "../../src/common/io/disk-io.ts";
+import type { Environment } from "../../src/common/io/environment.ts";
+import type { Effect, Effects, Input, ListenPort } from "../../src/common/io/inputs-and-effects.ts";
+import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import { Server } from "../../src/server/server.ts";
-import { parseConfig, withMyId } from "../../src/settings/config.ts";
-import { repeatable } from "../../src/testing/cryptography.ts";
+import { repeatable } from "../../src/testing/host/cryptography.ts";
 
 const NO_BYTES = Buffer.alloc(0);
 const CLIENT_PORT = 1000;

@@ -4,13 +4,13 @@
  */
 import { commitPoint } from "../../spec/quorum.ts";
 import { makeZxid, type ServerId, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
-import { JuteReader } from "../../src/protocol/jute-reader.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { GetDataRequest, SetDataRequest } from "../../src/protocol/records.ts";
-import { decodeTxn, encodeTxn, makeTxn } from "../../src/protocol/txn.ts";
-import { SessionTracker } from "../../src/session/session-tracker.ts";
-import { Database } from "../../src/tree/database.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
+import { decodeTxn, encodeTxn, makeTxn } from "../../src/common/protocol/txn.ts";
+import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import { Database } from "../../src/server/tree/database.ts";
 import { dataOf, nodePath, OPEN_ACL, ROOT } from "../load/requests.ts";
 
 const only = process.argv[2] ?? "";

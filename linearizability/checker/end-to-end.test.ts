@@ -13,8 +13,8 @@ import { zoetrope, zoetropeConversation } from "../../model-tests/support/comman
 import type { Conversation } from "../../model-tests/support/interactive-program.ts";
 import { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { SnapshotParser } from "../../src/storage/snapshot-reader.ts";
-import { Database } from "../../src/tree/database.ts";
+import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";
+import { Database } from "../../src/server/tree/database.ts";
 import { HISTORY_FILE, type Line } from "../histories/format.ts";
 import { openRun, serverPath } from "../histories/run-folder.ts";
 import { logOf } from "../proof/txns.ts";

@@ -1,6 +1,6 @@
 /** Reads the lines of a history (format.ts) into columns. An invalid line causes an error with its number. */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { OperatingError } from "../../src/runtime/errors.ts";
+import { OperatingError } from "../../src/common/errors.ts";
 import { type Completion, HISTORY_FORMAT, HISTORY_VERSION, type Line, type Where } from "./format.ts";
 import type { History, Noted } from "./history.ts";
 import { LineReader } from "./line-reader.ts";

@@ -1,7 +1,7 @@
 /** Finds a run and the files in its folder (format.ts). */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { OperatingError } from "../../src/runtime/errors.ts";
+import { OperatingError } from "../../src/common/errors.ts";
 import { HISTORY_FILE, MANIFEST_FILE, REPORT_FOLDER, type RunManifest, serverFolder } from "./format.ts";
 
 /** NO_RUN: the path does not exist. NO_HISTORY: the folder has no history. BAD_MANIFEST: run.json is invalid. */

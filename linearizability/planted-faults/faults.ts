@@ -27,7 +27,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "no-sync",
     about: "The log is acknowledged before it is synced.",
-    file: "src/host/disk.js",
+    file: "src/host/disk/disk.js",
     before: "await handle.datasync();",
     after: "return;",
     workloads: ["register", "set"],
@@ -37,7 +37,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "own-quorum",
     about: "The leader commits what a single server has logged.",
-    file: "src/replication/leader-broadcast.js",
+    file: "src/server/replication/leader/leader-broadcast.js",
     before: `        this.#ackedUpTo.set(from, zxid);
         this.commitUpTo(commitPoint(this.quorum, (id) => this.#ackedUpTo.get(id)));`,
     after: `        this.#ackedUpTo.set(from, zxid);
@@ -52,7 +52,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "skipped-commit",
     about: "Server 2 does not apply some deletions.",
-    file: "src/replication/replica.js",
+    file: "src/server/replication/replica.js",
     before: "const result = database.apply(txn);",
     after: `const skipped = txn.type === 2 && process.argv.at(-1).includes("/servers/2/") && ${EVERY(10)};
         const result = database.apply(skipped ? { ...txn, type: -1, body: { type: -1, err: 0 } } : txn);`,
@@ -63,7 +63,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "swapped-replies",
     about: "Some reads return the data of another znode.",
-    file: "src/serving/reads.js",
+    file: "src/server/requests/read/reads.js",
     before: `        tree.writeData(writer, node);
         tree.writeStat(writer, node);
         return ErrorCode.OK;`,
@@ -80,7 +80,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "dropped-event",
     about: "One watch event in fifty is not sent.",
-    file: "src/tree/watch-table.js",
+    file: "src/server/tree/watches/watch-table.js",
     before: "this.#sink(reached, type, path, zxid);",
     after: `this.#sink(reached.filter(() => !(${EVERY(50)})), type, path, zxid);`,
     workloads: ["watch"],
@@ -90,7 +90,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "late-event",
     about: "Watch events are sent after the reply to the write that caused them.",
-    file: "src/tree/watch-table.js",
+    file: "src/server/tree/watches/watch-table.js",
     before: "this.#sink(reached, type, path, zxid);",
     after: "setTimeout(this.#sink, 20, [...reached], type, path, zxid);",
     workloads: ["watch"],
@@ -100,7 +100,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "early-expiry",
     about: "Sessions expire after a fifth of their timeout.",
-    file: "src/session/session-tracker.js",
+    file: "src/server/sessions/session-tracker.js",
     before: `if (nowMs + timeoutMs >= session.deadlineMs)
             queue.touch(session, timeoutMs, nowMs);`,
     after: "queue.touch(session, timeoutMs / 5, nowMs);",
@@ -111,7 +111,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "left-behind",
     about: "The end of every third session does not delete its ephemeral nodes.",
-    file: "src/tree/database.js",
+    file: "src/server/tree/database.js",
     before: "    #closeSession(txn, paths) {",
     after: `    #closeSession(txn, paths) {
         if (paths?.length > 0 && ${EVERY(3)}) return void this.sessions.delete(txn.sessionId);`,
@@ -122,7 +122,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "empty-sync",
     about: "A follower answers sync without asking the leader.",
-    file: "src/replication/learner-role.js",
+    file: "src/server/replication/learner/learner-role.js",
     before: "    sync(request) {",
     after: `    sync(request) {
         return queueMicrotask(() => this.world.clients.synced());`,
@@ -135,7 +135,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "submitted-twice",
     about: "Requests that wait for a reply when the leader dies are sent to the next leader twice.",
-    file: "src/serving/requests.js",
+    file: "src/server/requests/requests.js",
     before: `            if (request.submitted && !request.completed)
                 this.#forward(connection, request, request.bytes, request.start, request.end);`,
     after: `            if (request.submitted && !request.completed) {
@@ -150,7 +150,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "never-expires",
     about: "The leader does not expire sessions.",
-    file: "src/session/session-tracker.js",
+    file: "src/server/sessions/session-tracker.js",
     before: "const due = this.#due;",
     after: "const due = [];",
     workloads: ["register"],
@@ -160,7 +160,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "ignored-version",
     about: "One setData in ten ignores its version.",
-    file: "src/serving/prepare-change.js",
+    file: "src/server/requests/write/prepare-change.js",
     before: "    setData(path, data, version, ids, zxid, timeMs) {",
     after: `    setData(path, data, version, ids, zxid, timeMs) {
         if (${EVERY(10)}) version = -1;`,
@@ -172,7 +172,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: "reused-number",
     about:
       "The number of a sequential name is the current number of children instead of the number of all children ever created.",
-    file: "src/serving/prepare-change.js",
+    file: "src/server/requests/write/prepare-change.js",
     before: "sequenceSuffix(parent.cversion)",
     after: "sequenceSuffix(parent.childCount)",
     workloads: ["queue"],
@@ -182,7 +182,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "half-multi",
     about: "One transaction in ten is applied without its last operation.",
-    file: "src/tree/database.js",
+    file: "src/server/tree/database.js",
     before: "        if (body.type === OpCode.multi)",
     after: `        if (body.type === OpCode.multi && txn.zxid % 10 === 0 && body.txns.length > 1) body.txns.length--;
         if (body.type === OpCode.multi)`,
@@ -198,7 +198,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "wrong-event",
     about: "The event for one change of data in twenty says that the znode was created.",
-    file: "src/tree/watch-table.js",
+    file: "src/server/tree/watches/watch-table.js",
     before: "this.trigger(path, EventType.dataChanged, zxid);",
     after: `this.trigger(path, ${EVERY(20)} ? EventType.created : EventType.dataChanged, zxid);`,
     workloads: ["watch"],
@@ -208,7 +208,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "forgotten-change",
     about: "A client that reconnects with a watch receives no event for data that changed in the meantime.",
-    file: "src/tree/set-watches.js",
+    file: "src/server/tree/watches/set-watches.js",
     before: "tree.mzxid(node) > relativeZxid ? EventType.dataChanged : null",
     after: "null",
     workloads: ["watch"],
@@ -218,7 +218,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "other-data",
     about: "Server 3 stores some values without their last character.",
-    file: "src/tree/database.js",
+    file: "src/server/tree/database.js",
     before: "this.edits.setData(body.path, body.data, body.version, txn.zxid",
     after: `this.edits.setData(body.path, process.argv.at(-1).includes("/servers/3/") && ${EVERY(20)} ? body.data?.subarray(0, -1) ?? null : body.data, body.version, txn.zxid`,
     workloads: ["register"],
@@ -228,7 +228,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "missing-record",
     about: "Server 2 acknowledges one txn in a hundred without logging it.",
-    file: "src/storage/storage.js",
+    file: "src/server/persistence/storage.js",
     before: "this.#log.append(zxid, entry);",
     after: `if (!(process.argv.at(-1).includes("/servers/2/") && ${EVERY(100)})) this.#log.append(zxid, entry);`,
     workloads: ["register", "set"],
@@ -238,7 +238,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "old-answers",
     about: "One reply to a read in a hundred contains an old zxid.",
-    file: "src/serving/reads.js",
+    file: "src/server/requests/read/reads.js",
     before: "beginReply(writer, xid, this.#database.lastProcessedZxid)",
     after: `beginReply(writer, xid, this.#database.lastProcessedZxid - (${EVERY(100)} ? 3 : 0))`,
     workloads: ["register"],
@@ -248,7 +248,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "stale-restart",
     about: "A restarted server does not apply one txn in ten of its log.",
-    file: "src/storage/log-replay.js",
+    file: "src/server/persistence/log/log-replay.js",
     before: "database.apply(txn);",
     after: `if (!(${EVERY(10)})) database.apply(txn);`,
     workloads: ["register", "set"],
@@ -258,7 +258,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "unwatched",
     about: "A client that reconnects loses the watches that have not fired yet.",
-    file: "src/tree/set-watches.js",
+    file: "src/server/tree/watches/set-watches.js",
     before: "watches.add(watcher, path, kind)",
     after: "void 0",
     workloads: ["watch"],
@@ -268,7 +268,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "number-twice",
     about: "One sequential name in twenty has the same number as the previous one.",
-    file: "src/serving/prepare-change.js",
+    file: "src/server/requests/write/prepare-change.js",
     before: "sequenceSuffix(parent.cversion)",
     after: `sequenceSuffix(parent.cversion - (${EVERY(20)} ? 1 : 0))`,
     workloads: ["queue"],
@@ -278,7 +278,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "log-lacks-part",
     about: "The leader applies each transaction completely, but logs one in ten without its last operation.",
-    file: "src/serving/prepare.js",
+    file: "src/server/requests/write/prepare.js",
     before: "encodeTxn(this.#writer, txn);",
     after: `const cut = made.type === OpCode.multi && made.txns.length > 1 && ${EVERY(10)};
         encodeTxn(this.#writer, cut ? { ...txn, body: { ...made, txns: made.txns.slice(0, -1) } } : txn);`,
@@ -289,7 +289,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "revived-session",
     about: "An expired session is valid again when its client reconnects.",
-    file: "src/session/session-tracker.js",
+    file: "src/server/sessions/session-tracker.js",
     before: `        if (!this.touch(id, timeoutMs, nowMs))
             return false;`,
     after: `        if (!this.#sessions.has(id)) this.#track(id, OPEN, timeoutMs, owner, nowMs);
@@ -302,7 +302,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "overtaking-read",
     about: "Reads do not wait for earlier writes of the same client.",
-    file: "src/serving/requests.js",
+    file: "src/server/requests/requests.js",
     before: "const ahead = ",
     after: "const ahead = true || ",
     workloads: ["register", "pipeline"],
@@ -312,7 +312,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "asked-twice",
     about: "A follower forwards one write in fifty twice.",
-    file: "src/replication/learner-role.js",
+    file: "src/server/replication/learner/learner-role.js",
     before: "    submit(request) {",
     after: `    submit(request) {
         if (${EVERY(50)}) this.connection.request(request, request.authInfo);`,
@@ -323,7 +323,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "wrong-refusal",
     about: "One setData in fifty is executed, but answered with BADVERSION.",
-    file: "src/serving/txn-reply.js",
+    file: "src/server/requests/write/txn-reply.js",
     before: "const err = body.type === OpCode.error ? body.err : result.err;",
     after: `const err = body.type === OpCode.setData && ${EVERY(50)} ? -103 : body.type === OpCode.error ? body.err : result.err;`,
     workloads: ["register"],
@@ -333,7 +333,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "unchecked",
     about: "Transactions ignore the versions of their checks.",
-    file: "src/serving/prepare-change.js",
+    file: "src/server/requests/write/prepare-change.js",
     before: `        if (version !== NO_VALUE && version !== node.version)
             return ErrorCode.BADVERSION;
         const txn = { type: OpCode.check,`,
@@ -345,7 +345,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "thin-snapshot",
     about: "A snapshot lacks one znode in fifty.",
-    file: "src/tree/snapshot-source.js",
+    file: "src/server/tree/tree-snapshotter.js",
     before: "this.#writeNode(node);",
     after: `if (this.#store.firstChild(node) === NO_NODE && ${EVERY(50)}) return void (this.#next = this.#store.after(node));
         this.#writeNode(node);`,
@@ -361,7 +361,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "greedy-close",
     about: "The end of a session sometimes deletes an ephemeral node of another session.",
-    file: "src/tree/database.js",
+    file: "src/server/tree/database.js",
     before: "        this.sessions.delete(sessionId);",
     after: `        this.sessions.delete(sessionId);
         const [other] = this.owned.sessions();
@@ -377,7 +377,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     name: "repeated-event",
     about: "One one-shot watch in twenty is not removed after its event.",
-    file: "src/tree/watch-table.js",
+    file: "src/server/tree/watches/watch-table.js",
     before: "if (spent !== 0)",
     after: `if (spent !== 0 && !(${EVERY(20)}))`,
     workloads: ["watch"],

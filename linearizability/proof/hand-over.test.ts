@@ -1,8 +1,8 @@
 /** A leader that hands the leadership over creates a txn that no client asked for. */
 import { expect, test } from "vitest";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { makeTxn, type TxnBody } from "../../src/protocol/txn.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { makeTxn, type TxnBody } from "../../src/common/protocol/txn.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import { serverLogOf } from "../checker/witness/server-log.ts";
 import type { Line } from "../histories/format.ts";

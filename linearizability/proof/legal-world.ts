@@ -5,7 +5,7 @@
  */
 import { type Outcome, type Stamp, type Write, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import { makeZxid, type SessionId } from "../../spec/vocabulary.ts";
-import type { Txn } from "../../src/protocol/txn.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
 import { HISTORY_FORMAT, HISTORY_VERSION, type Line } from "../histories/format.ts";
 import { LegalClient, type Pending } from "./legal-client.ts";
 import { Random } from "./random.ts";

@@ -4,7 +4,7 @@
  */
 import { type Outcome, type Stamp, type Write, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import { formatSessionId, makeZxid, type SessionId } from "../../spec/vocabulary.ts";
-import type { Txn } from "../../src/protocol/txn.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
 import { HISTORY_FORMAT, HISTORY_VERSION, type Line, type WatchEvent, type Where } from "../histories/format.ts";
 import { multiError, resultOf, statRecord } from "./legal-client.ts";
 import { type Asked, writeOfAsked } from "./requests.ts";

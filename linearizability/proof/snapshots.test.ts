@@ -7,11 +7,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../spec/vocabulary.ts";
-import type { Txn } from "../../src/protocol/txn.ts";
-import { adler32 } from "../../src/storage/adler32.ts";
-import { SNAPSHOT_HEADER_BYTES, snapshotHeader, snapshotTrailer } from "../../src/storage/snapshot-format.ts";
-import { Database } from "../../src/tree/database.ts";
-import { TreeSnapshotter } from "../../src/tree/snapshot-source.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import { adler32 } from "../../src/server/persistence/adler32.ts";
+import {
+  SNAPSHOT_HEADER_BYTES,
+  snapshotHeader,
+  snapshotTrailer,
+} from "../../src/server/persistence/snapshot/snapshot-format.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import { type ServerLog, serverLogOf } from "../checker/witness/server-log.ts";
 import { historyOf } from "../histories/read-history.ts";

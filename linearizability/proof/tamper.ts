@@ -13,10 +13,10 @@
  */
 import { bytesOf } from "../../model-tests/support/model-txns.ts";
 import { makeZxid, type SessionId } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { makeTxn, type Txn, type TxnBody } from "../../src/protocol/txn.ts";
-import { Database } from "../../src/tree/database.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { makeTxn, type Txn, type TxnBody } from "../../src/common/protocol/txn.ts";
+import { Database } from "../../src/server/tree/database.ts";
 import { type ServerLog, serverLogOf } from "../checker/witness/server-log.ts";
 import { STARTED_AT, type Stage } from "./simulated-ensemble.ts";
 import { logOf } from "./txns.ts";

@@ -2,9 +2,9 @@
 import { txnBodyOf } from "../../model-tests/support/model-txns.ts";
 import type { Outcome, Stamp, Write } from "../../spec/models/znode-tree.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { encodeTxn, makeTxn, type Txn } from "../../src/protocol/txn.ts";
-import { logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "../../src/storage/log-format.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { encodeTxn, makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "../../src/server/persistence/log/log-format.ts";
 
 /**
  * `owned`: ephemeral nodes of the session, for a close. The parent's cversion is left to be computed when a create is

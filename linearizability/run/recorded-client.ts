@@ -4,7 +4,6 @@
  * too.
  */
 import { formatSessionId } from "../../spec/vocabulary.ts";
-import type { Reporter } from "../../src/boundary/environment.ts";
 import {
   type ClientObserver,
   type ConnectionInfo,
@@ -18,6 +17,7 @@ import {
   ZooKeeperError,
 } from "../../src/client/index.ts";
 import { systemWorld } from "../../src/client/system-world.ts";
+import type { Reporter } from "../../src/common/io/environment.ts";
 import type { Random } from "../cluster/random.ts";
 import type { Arguments, Connection, Line, Operation, Result, WatchEvent, Where } from "../histories/format.ts";
 import { CLIENT_OPERATIONS } from "./client-operations.ts";

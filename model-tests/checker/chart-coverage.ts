@@ -4,7 +4,7 @@
  */
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { watchTransitions } from "../../src/runtime/chart-step.ts";
+import { watchTransitions } from "../../src/common/charts/chart-step.ts";
 import type { Coverage, FiredCounts } from "./model.ts";
 
 export class ChartCoverage {

@@ -1,6 +1,6 @@
 /**
  * A production chart as a part of a model. Its states are interned and its steps memoised, so the interpreter runs only
- * once for each pair of state and event. It uses the same step functions as production (`src/runtime`: chart-step.ts,
+ * once for each pair of state and event. It uses the same step functions as production (`src/common`: chart-step.ts,
  * hot-table.ts).
  *
  * Time is abstract: a running timer can fire at any moment, so delays are not part of the state.
@@ -15,9 +15,15 @@ import type {
   SnapshotFrom,
   StateValue,
 } from "xstate";
-import type { EffectOf } from "../../src/runtime/chart.ts";
-import { type ChartAction, initialStep, type Step, step, watchTransitions } from "../../src/runtime/chart-step.ts";
-import { type Configuration, compileHotTable, type HotTable } from "../../src/runtime/hot-table.ts";
+import type { EffectOf } from "../../src/common/charts/chart-runner.ts";
+import {
+  type ChartAction,
+  initialStep,
+  type Step,
+  step,
+  watchTransitions,
+} from "../../src/common/charts/chart-step.ts";
+import { type Configuration, compileHotTable, type HotTable } from "../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "./chart-coverage.ts";
 import { LocalMachine, type LocalStep } from "./memo.ts";
 

@@ -4,7 +4,7 @@
  * are equal in all processes.
  */
 
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import { hashText } from "./fingerprint.ts";
 
 export class InternPool<T> {

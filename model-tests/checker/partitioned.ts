@@ -5,7 +5,7 @@
  */
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import { summed } from "./chart-coverage.ts";
 import type { Check } from "./check.ts";
 import type { ExploreOptions } from "./explorer.ts";

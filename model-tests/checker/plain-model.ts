@@ -4,7 +4,7 @@
  * divide their states into words themselves.
  */
 
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import { InternPool } from "./intern-pool.ts";
 import type { ChannelPicture, Model, Properties } from "./model.ts";
 

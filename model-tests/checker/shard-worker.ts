@@ -4,7 +4,7 @@
  */
 
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import { type Batch, BatchReader, BatchWriter } from "./batch.ts";
 import { checkNamed } from "./checks.ts";
 import { Shard } from "./shard.ts";

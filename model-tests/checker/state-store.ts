@@ -3,7 +3,7 @@
  * so that growing copies nothing.
  */
 
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import type { Words } from "./model.ts";
 
 const CHUNK_STATES = 1 << 12;

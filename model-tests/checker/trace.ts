@@ -1,6 +1,6 @@
 /** Reconstructs a run of a model from the choices that led along it. */
 
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import type { Model, Words } from "./model.ts";
 
 export interface TraceStep {

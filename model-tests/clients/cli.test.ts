@@ -2,7 +2,7 @@
 import { PassThrough } from "node:stream";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { runCli } from "../../src/cli/cli.ts";
+import { runCli } from "../../src/cli/shell/command.ts";
 import { type Ensemble, startEnsemble } from "../support/ensemble.ts";
 import { apacheClassPath, unless } from "../support/installed.ts";
 import type { ServerKind } from "../support/server-process.ts";

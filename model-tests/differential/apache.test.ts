@@ -3,9 +3,9 @@
  * session ids and times. Intentional differences are named in the tests and not compared.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ErrorCode, errorName } from "../../src/protocol/error-codes.ts";
-import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/protocol/opcodes.ts";
-import { decodeTxn } from "../../src/protocol/txn.ts";
+import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
+import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
+import { decodeTxn } from "../../src/common/protocol/txn.ts";
 import { apacheVersion, unless } from "../support/installed.ts";
 import * as op from "../support/raw-requests.ts";
 import { frame } from "../support/standalone-server.ts";

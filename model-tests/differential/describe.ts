@@ -2,9 +2,9 @@
  * Describes a frame without the parts that must differ between two servers: session ids, passwords, times. Everything
  * else is included; bytes after the end of a record are shown in hex.
  */
-import { JuteError, JuteReader } from "../../src/protocol/jute-reader.ts";
-import { OpCode, Xid } from "../../src/protocol/opcodes.ts";
-import { AclRecord, ClientInfo, Stat } from "../../src/protocol/records.ts";
+import { JuteError, JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
+import { AclRecord, ClientInfo, Stat } from "../../src/common/protocol/records.ts";
 
 const NO_REPLY_BODY = 0;
 

@@ -1,8 +1,8 @@
 /** Sends the same bytes to two servers and checks that both answer the same. */
 import { expect } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { OpCode, Xid } from "../../src/protocol/opcodes.ts";
-import { sessionPassword } from "../../src/protocol/session-password.ts";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
+import { sessionPassword } from "../../src/common/protocol/session-password.ts";
 import type { RawRequest } from "../support/raw-requests.ts";
 import { frame, request } from "../support/standalone-server.ts";
 import { type Described, describeConnectResponse, describeReply, sessionIn, zxidIn } from "./describe.ts";

@@ -1,9 +1,9 @@
 /** Compares the txn logs of two servers, ignoring parts that must differ. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { decodeTxn, type Txn, type TxnBody } from "../../src/protocol/txn.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { decodeTxn, type Txn, type TxnBody } from "../../src/common/protocol/txn.ts";
 
 export function describeTxns(txns: readonly Txn[]): readonly unknown[] {
   return txns.filter(({ body }) => !isMalformed(body)).map(describeTxn);

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { connect as connectSocket, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FrameDecoder } from "../../src/protocol/frame-decoder.ts";
+import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
 import { freePorts } from "../support/ports.ts";
 import { ServerProcess } from "../support/server-process.ts";
 import { type RawClient, StandaloneServer } from "../support/standalone-server.ts";

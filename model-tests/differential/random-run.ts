@@ -1,6 +1,6 @@
 /** Plays a random script on two servers, and compares what every client hears after every act. */
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import * as op from "../support/raw-requests.ts";
 import { Dialogue, type Pair } from "./dialogue.ts";
 import type { Peer } from "./peers.ts";

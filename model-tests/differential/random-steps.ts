@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import type { Acl } from "../../spec/vocabulary.ts";
-import { AddWatchMode, CreateFlags, OpCode, WatcherType } from "../../src/protocol/opcodes.ts";
+import { AddWatchMode, CreateFlags, OpCode, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import {
   CreateRequest,
   DeleteRequest,
@@ -12,7 +12,7 @@ import {
   GetDataRequest,
   SetACLRequest,
   SetDataRequest,
-} from "../../src/protocol/records.ts";
+} from "../../src/common/protocol/records.ts";
 import { arbitraryOf } from "../support/arbitrary-records.ts";
 import type { RawRequest } from "../support/raw-requests.ts";
 import * as op from "../support/raw-requests.ts";

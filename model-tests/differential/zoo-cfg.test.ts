@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
-import { loadConfig, startFailure } from "../../src/host/load-config.ts";
+import { loadConfig, startFailure } from "../../src/host/config/load-config.ts";
 import { apacheClassPath, javaCompiler, unless } from "../support/installed.ts";
 import { KNOWN_CONFIGS, type KnownConfig } from "../support/known-configs.ts";
 

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ConnectionLoss, connect, SessionExpired } from "../../src/client/index.ts";
-import { sessionPassword } from "../../src/protocol/session-password.ts";
+import { sessionPassword } from "../../src/common/protocol/session-password.ts";
 import { startEnsemble } from "../support/ensemble.ts";
 
 test.for(["the same leader", "a new leader"])("an old write does not return under %s", async (under) => {

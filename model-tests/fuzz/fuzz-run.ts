@@ -1,6 +1,6 @@
 /** Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not be affected. */
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { seeded } from "../simulator/storage-harness.ts";
 import * as op from "../support/raw-requests.ts";
 import { type RawClient, request, StandaloneServer } from "../support/standalone-server.ts";

@@ -1,7 +1,7 @@
 /** Requests that follow the protocol's grammar, with extreme sizes, counts and names. */
 import type { Acl } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { AddWatchMode, OpCode } from "../../src/protocol/opcodes.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import * as op from "../support/raw-requests.ts";
 
 /** In [0, 1). */

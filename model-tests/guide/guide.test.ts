@@ -82,7 +82,7 @@ test.skipIf(!curl)(`commands for operators${unless(curl, "curl")}`, { timeout: 6
   mkdirSync(join(directory, "bin"));
   symlinkSync(join(ROOT, "bin", "zoetrope"), join(directory, "bin", "zoetrope"));
   for (const id of [1, 2, 3])
-    copyFileSync(join(ROOT, `src/story/fixtures/apache-outages-${id}.log`), join(directory, `zk${id}.log`));
+    copyFileSync(join(ROOT, `src/cli/explain/fixtures/apache-outages-${id}.log`), join(directory, `zk${id}.log`));
   const [start, ...others] = blocksOf("operate.md", "sh");
   const script = [
     `set -e; PATH="${directory}/bin:$PATH"`,

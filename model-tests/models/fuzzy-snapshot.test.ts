@@ -5,9 +5,9 @@
  */
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
-import type { Txn } from "../../src/protocol/txn.ts";
-import { Database } from "../../src/tree/database.ts";
-import { TreeLoader, TreeSnapshotter } from "../../src/tree/snapshot-source.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { TreeLoader, TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { javaSnapshot } from "./java-snapshot.ts";
 import { digestOf, dumpDatabase, performAll, steps } from "./tree-world.ts";
 

@@ -3,8 +3,8 @@
  * first, then each node. The names of a node's children are read when the node is written, and each child is looked up
  * later.
  */
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import type { Database } from "../../src/tree/database.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import type { Database } from "../../src/server/tree/database.ts";
 
 /** Returns the bytes of the next nodes, at most as many as requested; null after the end marker. */
 export function javaSnapshot(database: Database): (nodes: number) => Buffer | null {

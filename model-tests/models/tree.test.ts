@@ -5,12 +5,12 @@
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { type ClientStat, type Outcome, ZnodeTree } from "../../spec/models/znode-tree.ts";
-import { JuteReader } from "../../src/protocol/jute-reader.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { EventType } from "../../src/protocol/watch-events.ts";
-import { type ApplyResult, Database } from "../../src/tree/database.ts";
-import { WatchTable } from "../../src/tree/watch-table.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { EventType } from "../../src/common/protocol/watch-events.ts";
+import { type ApplyResult, Database } from "../../src/server/tree/database.ts";
+import { WatchTable } from "../../src/server/tree/watches/watch-table.ts";
 import { codeOf } from "../support/model-txns.ts";
 import { digestByDefinition, digestOf, dumpDatabase, dumpModel, perform, performAll, steps } from "./tree-world.ts";
 

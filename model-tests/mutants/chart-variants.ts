@@ -3,7 +3,7 @@
  */
 
 import { type AnyStateMachine, createMachine } from "xstate";
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 
 /** A node of a chart's configuration, with the fields that variants change. */
 export interface ChartNode {

@@ -1,14 +1,17 @@
 /**
  * Mistakes that protocols for changing the members of an ensemble have had, planted in production's lists
- * (src/membership) and in their changes (src/replication/live-reconfiguration.ts).
+ * (src/server/replication/membership) and in their changes (src/server/replication/membership/live-reconfiguration.ts).
  */
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
-import { DecidingLists } from "../../src/membership/deciding-lists.ts";
-import { EnsembleMembership } from "../../src/membership/ensemble-membership.ts";
-import { type Membership, membershipText, parseMembership } from "../../src/membership/membership.ts";
-import { LiveReconfiguration, type LiveReconfigurationOptions } from "../../src/replication/live-reconfiguration.ts";
+import { type Membership, membershipText, parseMembership } from "../../src/server/config/ensemble/membership.ts";
+import { EnsembleMembership } from "../../src/server/replication/membership/ensemble-membership.ts";
+import { DecidingLists } from "../../src/server/replication/membership/joint-configuration.ts";
+import {
+  LiveReconfiguration,
+  type LiveReconfigurationOptions,
+} from "../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Mutant } from "../checker/check.ts";
 import {
   ALL_REPLACED,

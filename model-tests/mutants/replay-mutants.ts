@@ -1,12 +1,12 @@
 /** Known bugs of snapshots and replay, as variants of production's parts, each with the invariant that detects it. */
 
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { makeTxn, type Txn } from "../../src/protocol/txn.ts";
-import { SessionTracker } from "../../src/session/session-tracker.ts";
-import type { ApplyResult } from "../../src/tree/apply-result.ts";
-import { Database } from "../../src/tree/database.ts";
-import { TreeSnapshotter } from "../../src/tree/snapshot-source.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import type { ApplyResult } from "../../src/server/tree/apply-result.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import type { Mutant } from "../checker/check.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "../models/replay/counter-model.ts";
 import {

@@ -4,15 +4,15 @@
  */
 
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { isSessionMove } from "../../src/protocol/session-move.ts";
-import { sessionPassword } from "../../src/protocol/session-password.ts";
-import { makeTxn, type Txn } from "../../src/protocol/txn.ts";
-import { saysSessionMoved } from "../../src/serving/txn-reply.ts";
-import { SessionTracker } from "../../src/session/session-tracker.ts";
-import type { ApplyResult } from "../../src/tree/apply-result.ts";
-import { Database } from "../../src/tree/database.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { isSessionMove } from "../../src/common/protocol/session-move.ts";
+import { sessionPassword } from "../../src/common/protocol/session-password.ts";
+import { makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { saysSessionMoved } from "../../src/server/requests/write/txn-reply.ts";
+import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import type { ApplyResult } from "../../src/server/tree/apply-result.ts";
+import { Database } from "../../src/server/tree/database.ts";
 import type { Mutant } from "../checker/check.ts";
 import { TICK_MS } from "../models/sessions/leader-part.ts";
 import { type Hand, sessionOf } from "../models/sessions/server-part.ts";

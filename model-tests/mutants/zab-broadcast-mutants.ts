@@ -8,8 +8,11 @@ import {
   type ForwardingLink,
   LeaderBroadcast,
   type LeaderBroadcastOptions,
-} from "../../src/replication/leader-broadcast.ts";
-import { LearnerBroadcast, type LearnerBroadcastOptions } from "../../src/replication/learner-broadcast.ts";
+} from "../../src/server/replication/leader/leader-broadcast.ts";
+import {
+  LearnerBroadcast,
+  type LearnerBroadcastOptions,
+} from "../../src/server/replication/learner/learner-broadcast.ts";
 import { LearnerLink } from "../models/zab/model-links.ts";
 import { ModelState } from "../models/zab/model-state.ts";
 import type { DownPacket } from "../models/zab/values.ts";

@@ -2,8 +2,8 @@
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { peerSetup } from "../../spec/peer/setup.ts";
-import { LeaderRole } from "../../src/replication/leader-role.ts";
-import { Peer } from "../../src/replication/peer.ts";
+import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
+import { Peer } from "../../src/server/replication/peer.ts";
 import { changed, withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutants.ts";
 

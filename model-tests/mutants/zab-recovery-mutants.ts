@@ -2,7 +2,7 @@
 
 import { type History, lastZxid } from "../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_EPOCH, type Zxid } from "../../spec/vocabulary.ts";
-import { Peer } from "../../src/replication/peer.ts";
+import { Peer } from "../../src/server/replication/peer.ts";
 import { ModelDisk, type Recovered } from "../models/zab/model-disk.ts";
 import { ModelLog } from "../models/zab/model-log.ts";
 import type { ModelState } from "../models/zab/model-state.ts";

@@ -4,8 +4,8 @@ import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machi
 import type { Txn } from "../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { LearnerHistory, type LearnerHistoryOptions } from "../../src/replication/learner-history.ts";
-import { LearnerRole } from "../../src/replication/learner-role.ts";
+import { LearnerHistory, type LearnerHistoryOptions } from "../../src/server/replication/learner/learner-history.ts";
+import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
 import type { Recovered } from "../models/zab/model-disk.ts";
 import { LearnerLink } from "../models/zab/model-links.ts";
 import { ModelState } from "../models/zab/model-state.ts";

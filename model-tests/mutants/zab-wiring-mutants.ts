@@ -1,8 +1,8 @@
-/** Our own mutants: errors in the roles, which connect charts and cores (src/replication). */
+/** Our own mutants: errors in the roles, which connect charts and cores (src/server/replication). */
 
-import { LeaderRole } from "../../src/replication/leader-role.ts";
-import { LearnerRole } from "../../src/replication/learner-role.ts";
-import { Peer } from "../../src/replication/peer.ts";
+import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
+import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
+import { Peer } from "../../src/server/replication/peer.ts";
 import type { ZabMutant } from "./zab-mutants.ts";
 
 /** The learner treats a proposal as durable when it is passed to the log. */

@@ -14,15 +14,15 @@ import {
   transition,
 } from "xstate";
 import { charts } from "../../spec/charts.ts";
-import { ChartRunner } from "../../src/runtime/chart.ts";
-import { type ChartAction, initialStep, step } from "../../src/runtime/chart-step.ts";
-import { compileTable, UNEXPECTED } from "../../src/runtime/compiled-table.ts";
-import { type Configuration, compileHotTable } from "../../src/runtime/hot-table.ts";
+import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
+import { type ChartAction, initialStep, step } from "../../src/common/charts/chart-step.ts";
+import { compileTable, UNEXPECTED } from "../../src/common/charts/compiled-table.ts";
+import { type Configuration, compileHotTable } from "../../src/common/charts/hot-table.ts";
 import { fixtures } from "./fixtures.ts";
 import { type ChartSamples, chartSamples } from "./samples.ts";
 import { eventTypesOf, STEPS, visit, type Walker, walks } from "./walk.ts";
 
-/** Charts that production compiles to integers (src/runtime/compiled-table.ts). */
+/** Charts that production compiles to integers (src/common/charts/compiled-table.ts). */
 const COMPILED = ["server-connection", "session"];
 const NO_SAMPLES: ChartSamples = { input: fc.constant(undefined), payloads: {} };
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type AnyStateMachine, createMachine, StateMachine } from "xstate";
 import { charts } from "../../spec/charts.ts";
-import { initialStep, step } from "../../src/runtime/chart-step.ts";
+import { initialStep, step } from "../../src/common/charts/chart-step.ts";
 import { fixtures } from "./fixtures.ts";
 import { type ChartSamples, chartSamples } from "./samples.ts";
 import { shapeViolations } from "./shape.ts";

@@ -1,9 +1,9 @@
 /**
  * Rules for the form of charts, which keep them drawable, checkable and free of hidden work. (The rules for hot
- * transitions are checked by src/runtime/hot-table.ts whenever a chart is loaded.)
+ * transitions are checked by src/common/charts/hot-table.ts whenever a chart is loaded.)
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { actionType, compileHotTable, pathOf } from "../../src/runtime/hot-table.ts";
+import { actionType, compileHotTable, pathOf } from "../../src/common/charts/hot-table.ts";
 import { visit } from "./walk.ts";
 
 const ACTIONS = new Set(["effect", "hot", "xstate.assign"]);

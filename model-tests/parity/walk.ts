@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
-import { type Configuration, compileHotTable } from "../../src/runtime/hot-table.ts";
+import { type Configuration, compileHotTable } from "../../src/common/charts/hot-table.ts";
 import type { ChartSamples } from "./samples.ts";
 
 /** A failing run prints its seed and can be repeated: `PARITY_SEED=… npx vitest run model-tests/parity`. */

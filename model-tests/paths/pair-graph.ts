@@ -4,8 +4,8 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyTransitionDefinition, EventObject } from "xstate";
 import { getShortestPaths } from "xstate/graph";
-import { initialStep, type Step, step, watchTransitions } from "../../src/runtime/chart-step.ts";
-import { compileHotTable } from "../../src/runtime/hot-table.ts";
+import { initialStep, type Step, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
+import { compileHotTable } from "../../src/common/charts/hot-table.ts";
 import type { ChartCoverage } from "../checker/chart-coverage.ts";
 
 /** The events to try in a state, with their data. */

@@ -6,8 +6,8 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { makeZxid, type Zxid } from "../../spec/vocabulary.ts";
-import { LeaderConnection } from "../../src/replication/leader-connection.ts";
-import { EpochFiles } from "../../src/storage/epoch-files.ts";
+import { EpochFiles } from "../../src/server/persistence/epoch-files.ts";
+import { LeaderConnection } from "../../src/server/replication/learner/leader-connection.ts";
 import { CHARTS_UNDER_TEST, settingOf } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 

@@ -96,7 +96,7 @@ function isTold(story: DiskStory): boolean {
 
 /**
  * Not covered here: files in the wrong directory, logs with an invalid header, epochs that no crash explains (tested in
- * src/storage).
+ * src/server/persistence).
  */
 const NEVER = [
   "listing DATA_REFUSED#0",

@@ -4,8 +4,8 @@
  * specified by hand in `Rig.expected`.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import type { Step } from "../../src/runtime/chart-step.ts";
-import { type Configuration, compileHotTable } from "../../src/runtime/hot-table.ts";
+import type { Step } from "../../src/common/charts/chart-step.ts";
+import { type Configuration, compileHotTable } from "../../src/common/charts/hot-table.ts";
 import { type ChartSteps, pairOf, START } from "./pair-graph.ts";
 
 export interface ObservedStep {

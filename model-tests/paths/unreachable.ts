@@ -5,7 +5,7 @@
 const DETACHED = "the role closes its link to the leader when it ends, and hears nothing of it afterwards";
 const GONE = "the role sends its learners away when it ends; what they say then reaches the chart before it settles";
 const TABLE = "a leader asks the table whether the event is admitted; the chart itself is never told";
-const OVERFLOW = "after 16 MiB of events that nobody reads; src/serving/limits.test.ts writes them";
+const OVERFLOW = "after 16 MiB of events that nobody reads; src/server/requests/scheduler/limits.test.ts writes them";
 const QUIET = "a role begins after the disk has settled, and this phase has asked it for nothing of the kind";
 
 const LISTS = "all servers have one list here; model-tests/simulator/growth.test.ts has servers whose lists differ";

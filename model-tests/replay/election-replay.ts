@@ -3,7 +3,7 @@
  * and vote of every server and the messages in transit must be the same.
  */
 import type { Vote } from "../../spec/vocabulary.ts";
-import { ElectionDecoder } from "../../src/protocol/notification.ts";
+import { ElectionDecoder } from "../../src/common/protocol/quorum/notification.ts";
 import type { TraceStep } from "../checker/trace.ts";
 import { changesOf } from "../checker/trace-changes.ts";
 import { type ElectionModel, type ElectionState, voteText } from "../models/election/election-model.ts";

@@ -3,7 +3,7 @@
  * has not been delivered. After a crash, a server sends nothing until it restarts, and its channels are new then.
  */
 import type { PeerState, Vote } from "../../spec/vocabulary.ts";
-import { ElectionDecoder, type Notification } from "../../src/protocol/notification.ts";
+import { ElectionDecoder, type Notification } from "../../src/common/protocol/quorum/notification.ts";
 import { voteText } from "../models/election/election-model.ts";
 import type { RealMember } from "./real-member.ts";
 

@@ -1,5 +1,5 @@
 /** Real servers and the links between them, which deliver packets one at a time on request. */
-import type { FakeDisk } from "../../src/testing/fake-disk.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { type Parcel, RealLink, type Way } from "./real-link.ts";
 import { QUORUM_PORT, RealMember } from "./real-member.ts";
 

@@ -1,9 +1,14 @@
 /**
  * A learner's connection to its leader between two real servers. It delivers whole packets, one at a time on request.
  */
-import { PacketType, packetName, QuorumPacketDecoder, SNAP_SIGNATURE } from "../../src/protocol/quorum-packet.ts";
-import { Database } from "../../src/tree/database.ts";
-import { TreeLoader } from "../../src/tree/snapshot-source.ts";
+import {
+  PacketType,
+  packetName,
+  QuorumPacketDecoder,
+  SNAP_SIGNATURE,
+} from "../../src/common/protocol/quorum/quorum-packet.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { TreeLoader } from "../../src/server/tree/tree-snapshotter.ts";
 import { packet } from "../paths/rigs/isolated-server.ts";
 
 export interface Parcel {

@@ -1,18 +1,18 @@
 /** One real server of an ensemble that follows a trace: converts the model's steps to inputs of the server. */
 import type { ServerId, Vote, Zxid } from "../../spec/vocabulary.ts";
-import type { DiskEffect } from "../../src/boundary/disk-io.ts";
-import type { Effect } from "../../src/boundary/io.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
+import type { DiskEffect } from "../../src/common/io/disk-io.ts";
+import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import {
   NOTIFICATION_VERSION,
   type Notification,
   writeInitialMessage,
   writeNotification,
-} from "../../src/protocol/notification.ts";
-import { ConnectRequest } from "../../src/protocol/records.ts";
-import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../src/storage/log-format.ts";
-import type { FakeDisk } from "../../src/testing/fake-disk.ts";
-import { Database } from "../../src/tree/database.ts";
+} from "../../src/common/protocol/quorum/notification.ts";
+import { ConnectRequest } from "../../src/common/protocol/records.ts";
+import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../src/server/persistence/log/log-format.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { type Line, LoneServer } from "../paths/rigs/isolated-server.ts";
 import { StorageHarness } from "../simulator/storage-harness.ts";
 

@@ -1,8 +1,8 @@
 /** The election role of a server during the life of one process, and its ends of the channels. */
 import type { Epoch, ServerId, Vote, Zxid } from "../../spec/vocabulary.ts";
-import type { Effect } from "../../src/boundary/io.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { writeInitialMessage } from "../../src/protocol/notification.ts";
+import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { writeInitialMessage } from "../../src/common/protocol/quorum/notification.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "../paths/rigs/isolated-election-role.ts";
 
 /** Whether a message is a server's introduction, which begins with a negative number, or a notification. */

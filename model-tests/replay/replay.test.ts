@@ -3,8 +3,8 @@
  * verifies the model's disk, links and elections.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { PacketType } from "../../src/protocol/quorum-packet.ts";
-import { PacketLink } from "../../src/replication/packet-link.ts";
+import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
+import { PacketLink } from "../../src/server/replication/packet-link.ts";
 import { MUTANTS } from "../checker/checks.ts";
 import { runMutant } from "../checker/mutants.ts";
 import { MC1_SLICE, MC2 } from "../models/zab/zab-checks.ts";

@@ -5,7 +5,7 @@
  * transit.
  */
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
-import type { Txn } from "../../src/protocol/txn.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
 import type { Model } from "../checker/model.ts";
 import type { TraceStep } from "../checker/trace.ts";
 import { changesOf } from "../checker/trace-changes.ts";

@@ -3,12 +3,12 @@
  * server 3 leads. As in the models, only the leader's clock runs, and heartbeats overtake all other packets.
  */
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { isHeartbeat } from "../../src/protocol/quorum-packet.ts";
-import { ConnectRequest } from "../../src/protocol/records.ts";
-import { decodeTxn, type Txn } from "../../src/protocol/txn.ts";
-import type { FakeDisk } from "../../src/testing/fake-disk.ts";
-import type { Database } from "../../src/tree/database.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { isHeartbeat } from "../../src/common/protocol/quorum/quorum-packet.ts";
+import { ConnectRequest } from "../../src/common/protocol/records.ts";
+import { decodeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import type { Database } from "../../src/server/tree/database.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { ClientCore, type ClientEvent, OPERATIONS, type Operation } from "../models/sessions/client-part.ts";
 import { TICK_MS } from "../models/sessions/leader-part.ts";
 import { framesOf } from "../models/sessions/server-part.ts";

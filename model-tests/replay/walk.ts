@@ -1,6 +1,6 @@
 /** Random runs of a model, as traces. */
 
-import { randomFrom } from "../../src/testing/clock.ts";
+import { randomFrom } from "../../src/testing/host/clock.ts";
 import type { Model, Words } from "../checker/model.ts";
 import type { TraceStep } from "../checker/trace.ts";
 

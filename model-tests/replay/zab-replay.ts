@@ -4,8 +4,8 @@
  */
 
 import type { Epoch } from "../../spec/vocabulary.ts";
-import { randomFrom } from "../../src/testing/clock.ts";
-import { FakeDisk } from "../../src/testing/fake-disk.ts";
+import { randomFrom } from "../../src/testing/host/clock.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Model } from "../checker/model.ts";
 import type { TraceStep } from "../checker/trace.ts";
 import { changesOf } from "../checker/trace-changes.ts";

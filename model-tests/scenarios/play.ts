@@ -19,7 +19,7 @@
 
 import { formatZxid } from "../../spec/vocabulary.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "../simulator/world.ts";
 import { Recorder } from "./recorder.ts";
 import type { Block } from "./transcript.ts";

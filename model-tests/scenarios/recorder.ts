@@ -1,14 +1,14 @@
 /** Records the events in a simulated ensemble, one per line: chart steps, packets between servers, and disk writes. */
 import { formatZxid } from "../../spec/vocabulary.ts";
-import type { Effect, Input } from "../../src/boundary/io.ts";
+import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import {
   isHeartbeat,
   PacketType,
   packetName,
   QuorumPacketDecoder,
   SNAP_SIGNATURE,
-} from "../../src/protocol/quorum-packet.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+} from "../../src/common/protocol/quorum/quorum-packet.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
 /** Packet types whose zxid is meaningful. */
 const WITH_ZXID: ReadonlySet<number> = new Set([

@@ -4,7 +4,7 @@
  * Each seed selects its own combination of faults (swarm testing).
  */
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import type { Fault } from "./faults.ts";
 import { handOverOften } from "./hand-overs.ts";
 import { intrude } from "./invalid-messages.ts";

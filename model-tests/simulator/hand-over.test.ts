@@ -1,7 +1,7 @@
 /** An operator makes another server the leader, while clients of all servers write. */
 import { expect, test } from "vitest";
 import type { ServerId } from "../../spec/vocabulary.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../trace/check.ts";
 import { TraceRecorder } from "../trace/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";

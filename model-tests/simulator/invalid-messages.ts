@@ -1,5 +1,5 @@
 /** Sends invalid messages to the ports between servers. */
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { nonsense } from "../support/invalid-messages.ts";
 import type { World } from "./world.ts";
 

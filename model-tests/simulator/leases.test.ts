@@ -1,9 +1,9 @@
 /** A lock never has two holders: a client hears from a server only while its session cannot expire (decision 9). */
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { LeadershipProof } from "../../src/replication/leadership-proof.ts";
-import { Leases } from "../../src/serving/leases.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
+import { Leases } from "../../src/server/requests/connection/leases.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);

@@ -1,13 +1,13 @@
 /** Once a session has been answered on a newer connection, nothing from an older one takes effect (decision 9). */
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { JuteReader } from "../../src/protocol/jute-reader.ts";
-import { ConnectRequest, ConnectResponse } from "../../src/protocol/records.ts";
-import { ObserverMaster } from "../../src/replication/observer-master.ts";
-import { Openings } from "../../src/serving/session-opening.ts";
-import { SessionTracker } from "../../src/session/session-tracker.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { ConnectRequest, ConnectResponse } from "../../src/common/protocol/records.ts";
+import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
+import { Openings } from "../../src/server/requests/connection/session-opening.ts";
+import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { framesOf } from "../models/sessions/server-part.ts";
 import * as op from "../support/raw-requests.ts";
 import { connectRequest, frame, request } from "../support/standalone-server.ts";

@@ -1,6 +1,6 @@
 /** Observers that learn from followers instead of the leader (`observerMasterPort`). */
 import { expect, test } from "vitest";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../trace/check.ts";
 import { TraceRecorder } from "../trace/recorder.ts";
 import { chaos } from "./chaos.ts";

@@ -3,10 +3,10 @@
  * Production reuses the same memory, but only later, which could hide such errors.
  */
 import type { Zxid } from "../../spec/vocabulary.ts";
-import type { Slab } from "../../src/boundary/slab.ts";
-import { EntryMemory } from "../../src/replication/entry-memory.ts";
-import type { VirtualClock } from "../../src/testing/clock.ts";
-import type { MemoryRules, SocketWrites } from "../../src/testing/sim-server.ts";
+import type { Slab } from "../../src/common/io/slab.ts";
+import { EntryMemory } from "../../src/server/replication/entry-memory.ts";
+import type { VirtualClock } from "../../src/testing/host/clock.ts";
+import type { MemoryRules, SocketWrites } from "../../src/testing/host/sim-server.ts";
 
 /** A byte that occurs in no request of the tests. */
 const SPOILT = 0xa5;

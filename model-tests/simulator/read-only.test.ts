@@ -1,7 +1,7 @@
 /** Read-only mode: a server without a quorum and its clients (readonlymode.enabled). */
 import { expect, test } from "vitest";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
 
 const READ_ONLY = "readonlymode.enabled=true\npreAllocSize=64";

@@ -1,6 +1,6 @@
 /** SIGTERM or a failing disk at every moment of a start: the exit codes differ, and nothing is lost. */
 import { expect, test } from "vitest";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
 
 const CONFIG = "preAllocSize=64\nsnapCount=8";

@@ -1,16 +1,20 @@
 /** A Storage on a simulated disk with all its outputs recorded, for tests of storage alone. */
 
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import type { DiskEffect } from "../../src/boundary/disk-io.ts";
-import type { Report } from "../../src/boundary/environment.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import type { Txn, TxnBody } from "../../src/protocol/txn.ts";
-import { encodeTxn, makeTxn } from "../../src/protocol/txn.ts";
-import { Storage } from "../../src/storage/storage.ts";
-import { DEFAULT_STORAGE_CONFIG, type StorageConfig, type StorageFact } from "../../src/storage/storage-facts.ts";
-import { FakeDisk } from "../../src/testing/fake-disk.ts";
-import { Database } from "../../src/tree/database.ts";
+import type { DiskEffect } from "../../src/common/io/disk-io.ts";
+import type { Report } from "../../src/common/io/environment.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { Txn, TxnBody } from "../../src/common/protocol/txn.ts";
+import { encodeTxn, makeTxn } from "../../src/common/protocol/txn.ts";
+import { Storage } from "../../src/server/persistence/storage.ts";
+import {
+  DEFAULT_STORAGE_CONFIG,
+  type StorageConfig,
+  type StorageFact,
+} from "../../src/server/persistence/storage-facts.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
 /** 2020-01-01, so that txns in tests do not depend on the present time. */

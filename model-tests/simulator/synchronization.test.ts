@@ -1,7 +1,7 @@
 /** Synchronization in difficult conditions: large trees, slow links, and logs with gaps. */
 import { expect, test } from "vitest";
-import { parseConfig, withMyId } from "../../src/settings/config.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
+import { parseConfig, withMyId } from "../../src/server/config/config.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../trace/check.ts";
 import { TraceRecorder } from "../trace/recorder.ts";
 import { World } from "./world.ts";

@@ -3,17 +3,17 @@
  * network, disks and clock. All random decisions depend on the seed, so a run can be repeated.
  */
 
-import type { Report } from "../../src/boundary/environment.ts";
-import type { Effect, Input } from "../../src/boundary/io.ts";
 import { connect } from "../../src/client/connect.ts";
 import type { ClientObserver } from "../../src/client/observer.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import { parseConfig, type ServerConfig, withMyId } from "../../src/settings/config.ts";
-import { clientWorld } from "../../src/testing/client-world.ts";
-import { randomFrom, VirtualClock } from "../../src/testing/clock.ts";
-import { FakeDisk } from "../../src/testing/fake-disk.ts";
-import { SimNetwork } from "../../src/testing/network.ts";
-import { SimServer } from "../../src/testing/sim-server.ts";
+import type { Report } from "../../src/common/io/environment.ts";
+import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
+import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
+import { clientWorld } from "../../src/testing/host/client-world.ts";
+import { randomFrom, VirtualClock } from "../../src/testing/host/clock.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
+import { SimNetwork } from "../../src/testing/host/network.ts";
+import { SimServer } from "../../src/testing/host/sim-server.ts";
 import { poisonedMemory } from "./poisoned-memory.ts";
 
 export interface WorldOptions {

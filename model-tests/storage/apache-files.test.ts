@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { FakeDisk } from "../../src/testing/fake-disk.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { StorageHarness, seeded } from "../simulator/storage-harness.ts";
 
 const FILES = join(import.meta.dirname, "apache-3.8.0");

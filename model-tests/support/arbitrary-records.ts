@@ -1,10 +1,10 @@
 /** Test generators derived from the declarations of records and fields. */
 import fc from "fast-check";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import type { Field } from "../../src/protocol/fields.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import type { RecordType } from "../../src/protocol/record.ts";
-import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, txnTypes } from "../../src/protocol/txn.ts";
+import type { Field } from "../../src/common/protocol/jute/fields.ts";
+import type { RecordType } from "../../src/common/protocol/jute/record.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, txnTypes } from "../../src/common/protocol/txn.ts";
 
 const int32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });

@@ -1,5 +1,5 @@
 /** Names that a hash table cannot tell apart by their hash. */
-import { crc32 } from "../../src/store/crc32.ts";
+import { crc32 } from "../../src/server/tree/store/crc32.ts";
 
 const LETTERS = 48;
 

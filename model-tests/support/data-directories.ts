@@ -1,8 +1,8 @@
 /** Data directories on disks in memory, for tests of tools. */
 
-import { DataDirectory } from "../../src/archive/data-directory.ts";
-import { DiskClient } from "../../src/storage/disk-client.ts";
-import { FakeDisk } from "../../src/testing/fake-disk.ts";
+import { DataDirectory } from "../../src/cli/backup/data-directory.ts";
+import { DiskClient } from "../../src/server/persistence/disk-client.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 
 /** The disk of a running server as a tool sees it. */
 export function lookInto(disk: FakeDisk): DataDirectory {

@@ -1,10 +1,10 @@
 /** Invalid messages for the ports between servers. */
 import { connect } from "node:net";
 import { type Epoch, makeZxid, type ServerId } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { writeInitialMessage, writeNotification } from "../../src/protocol/notification.ts";
-import { PacketType, writeQuorumPacket } from "../../src/protocol/quorum-packet.ts";
-import { LearnerInfo } from "../../src/protocol/records.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { writeInitialMessage, writeNotification } from "../../src/common/protocol/quorum/notification.ts";
+import { PacketType, writeQuorumPacket } from "../../src/common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../src/common/protocol/records.ts";
 
 /** One less than the largest epoch that a zxid can contain. */
 export const ABSURD_EPOCH = 2 ** 21 - 2;

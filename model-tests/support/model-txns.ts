@@ -1,9 +1,9 @@
 /** The txns that a leader would log for writes, computed from the results of the reference tree. */
 import type { Outcome, SubWrite, Write, ZnodeError } from "../../spec/models/znode-tree.ts";
 import type { Acl } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import type { SubTxn, TxnBody } from "../../src/protocol/txn.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { SubTxn, TxnBody } from "../../src/common/protocol/txn.ts";
 
 export interface TxnFacts {
   /** The ephemeral nodes that a close lists; null: without a list (before 3.6). */

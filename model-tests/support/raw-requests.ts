@@ -1,8 +1,8 @@
 /** Requests as [opcode, function that writes the record], for tests at the protocol level. */
 import type { Acl, Zxid } from "../../spec/vocabulary.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { writeMultiEnd, writeMultiHeader } from "../../src/protocol/multi.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { writeMultiEnd, writeMultiHeader } from "../../src/common/protocol/multi.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import {
   AddWatchRequest,
   AuthPacket,
@@ -20,7 +20,7 @@ import {
   SetWatches,
   SetWatches2,
   SyncRequest,
-} from "../../src/protocol/records.ts";
+} from "../../src/common/protocol/records.ts";
 
 export type RawRequest = readonly [type: number, write: (writer: JuteWriter) => void];
 

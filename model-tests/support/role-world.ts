@@ -2,16 +2,16 @@
  * A `RoleWorld` for tests of single roles: a real tree and committed log, a clock, and parts that the test can replace.
  */
 import type { ServerId } from "../../spec/vocabulary.ts";
-import type { Report } from "../../src/boundary/environment.ts";
-import { CommittedLog } from "../../src/replication/committed-log.ts";
-import { PacketLink } from "../../src/replication/packet-link.ts";
-import type { PeerChart } from "../../src/replication/peer-handlers.ts";
-import { Replica } from "../../src/replication/replica.ts";
-import { ROLE_PARTS } from "../../src/replication/role-parts.ts";
-import { type RoleWorld, SAME_LIST } from "../../src/replication/role-world.ts";
-import { ChartRunners } from "../../src/runtime/charts.ts";
-import { ServerCounters } from "../../src/runtime/counters.ts";
-import { Database } from "../../src/tree/database.ts";
+import { ChartRunners } from "../../src/common/charts/chart-runners.ts";
+import type { Report } from "../../src/common/io/environment.ts";
+import { ServerCounters } from "../../src/common/telemetry/counters.ts";
+import { CommittedLog } from "../../src/server/replication/committed-log.ts";
+import { PacketLink } from "../../src/server/replication/packet-link.ts";
+import type { PeerChart } from "../../src/server/replication/peer-handlers.ts";
+import { Replica } from "../../src/server/replication/replica.ts";
+import { ROLE_PARTS } from "../../src/server/replication/role-parts.ts";
+import { type RoleWorld, SAME_LIST } from "../../src/server/replication/role-world.ts";
+import { Database } from "../../src/server/tree/database.ts";
 
 const nothing = (): void => {};
 

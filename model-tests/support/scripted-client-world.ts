@@ -9,21 +9,21 @@
  * ```
  */
 import type { SessionId } from "../../spec/vocabulary.ts";
-import type { Report } from "../../src/boundary/environment.ts";
 import type { ClientOptions } from "../../src/client/connect.ts";
-import { parseConnectString } from "../../src/client/connect-string.ts";
-import { ConnectionCore } from "../../src/client/connection-core.ts";
-import { frame } from "../../src/client/frame.ts";
+import { parseConnectString } from "../../src/client/connection/connect-string.ts";
+import { ConnectionCore } from "../../src/client/connection/connection-core.ts";
+import { frame } from "../../src/client/connection/frame.ts";
 import { type ClientIoEffect, type ClientSocketId, formatAddress } from "../../src/client/io.ts";
 import type { Stat } from "../../src/client/replies.ts";
 import type { SessionState } from "../../src/client/watches.ts";
 import { ZooKeeper } from "../../src/client/zookeeper.ts";
-import { FrameDecoder } from "../../src/protocol/frame-decoder.ts";
-import { JuteReader } from "../../src/protocol/jute-reader.ts";
-import type { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode, Xid } from "../../src/protocol/opcodes.ts";
-import { ConnectRequest, ConnectResponse, GetDataResponse, type RecordOf } from "../../src/protocol/records.ts";
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/common/assert.ts";
+import type { Report } from "../../src/common/io/environment.ts";
+import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import type { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
+import { ConnectRequest, ConnectResponse, GetDataResponse, type RecordOf } from "../../src/common/protocol/records.ts";
 
 /** One frame that the client wrote after the handshake. */
 export interface SentRequest {

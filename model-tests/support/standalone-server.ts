@@ -3,27 +3,27 @@
  * applied at once or on request. Clients send raw bytes.
  */
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
-import type { Environment, Report } from "../../src/boundary/environment.ts";
-import type { Effect, Effects } from "../../src/boundary/io.ts";
-import { FrameDecoder } from "../../src/protocol/frame-decoder.ts";
-import { JuteReader } from "../../src/protocol/jute-reader.ts";
-import { JuteWriter } from "../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { ConnectRequest, ConnectResponse, type RecordOf } from "../../src/protocol/records.ts";
-import { sessionPassword } from "../../src/protocol/session-password.ts";
-import { decodeTxn, type Txn } from "../../src/protocol/txn.ts";
-import { assert } from "../../src/runtime/assert.ts";
-import { ServerCounters } from "../../src/runtime/counters.ts";
-import type { Audit } from "../../src/serving/audit.ts";
-import { ClientService } from "../../src/serving/client-service.ts";
-import { Prepare } from "../../src/serving/prepare.ts";
-import type { ServingConfig } from "../../src/serving/serving-config.ts";
-import type { Upstream, WriteRequest } from "../../src/serving/upstream.ts";
-import { SessionTracker } from "../../src/session/session-tracker.ts";
-import { BUDGET_DEFAULTS } from "../../src/settings/budget-keys.ts";
-import { LIMIT_DEFAULTS } from "../../src/settings/limit-keys.ts";
-import { repeatable } from "../../src/testing/cryptography.ts";
-import { Database } from "../../src/tree/database.ts";
+import { assert } from "../../src/common/assert.ts";
+import type { Environment, Report } from "../../src/common/io/environment.ts";
+import type { Effect, Effects } from "../../src/common/io/inputs-and-effects.ts";
+import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { ConnectRequest, ConnectResponse, type RecordOf } from "../../src/common/protocol/records.ts";
+import { sessionPassword } from "../../src/common/protocol/session-password.ts";
+import { decodeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { ServerCounters } from "../../src/common/telemetry/counters.ts";
+import { BUDGET_DEFAULTS } from "../../src/server/config/keys/budget-keys.ts";
+import { LIMIT_DEFAULTS } from "../../src/server/config/keys/limit-keys.ts";
+import type { Audit } from "../../src/server/requests/audit.ts";
+import { ClientService } from "../../src/server/requests/client-service.ts";
+import type { ServingConfig } from "../../src/server/requests/serving-config.ts";
+import type { Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
+import { Prepare } from "../../src/server/requests/write/prepare.ts";
+import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { repeatable } from "../../src/testing/host/cryptography.ts";
 
 export const CONFIG: ServingConfig = {
   ...BUDGET_DEFAULTS,

@@ -1,8 +1,8 @@
 /** Txns for tests of the tree: each call uses the next zxid. */
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { OpCode } from "../../src/protocol/opcodes.ts";
-import { makeTxn, type SubTxn, type Txn, type TxnBody } from "../../src/protocol/txn.ts";
-import { OPEN_ACL } from "../../src/tree/acl.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { makeTxn, type SubTxn, type Txn, type TxnBody } from "../../src/common/protocol/txn.ts";
+import { OPEN_ACL } from "../../src/server/tree/acl/acl.ts";
 
 export const SESSION = 0x1000000000000abn as SessionId;
 

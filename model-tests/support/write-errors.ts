@@ -3,8 +3,8 @@
  * first error. Unit tests use the table with our server, and the differential test with Apache's.
  */
 import type { Acl } from "../../spec/vocabulary.ts";
-import type { ErrorCode } from "../../src/protocol/error-codes.ts";
-import { OpCode, Perms } from "../../src/protocol/opcodes.ts";
+import type { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode, Perms } from "../../src/common/protocol/opcodes.ts";
 import * as op from "./raw-requests.ts";
 
 export const onlyPerms = (perms: number): readonly Acl[] => [{ perms, scheme: "world", id: "anyone" }];

@@ -1,8 +1,8 @@
 /** A production chart that is driven by recorded events. Provides the effects of each step and counts transitions. */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { charts } from "../../spec/charts.ts";
-import { initialStep, type Step, step, watchTransitions } from "../../src/runtime/chart-step.ts";
-import { type Configuration, compileHotTable } from "../../src/runtime/hot-table.ts";
+import { initialStep, type Step, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
+import { type Configuration, compileHotTable } from "../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "../checker/chart-coverage.ts";
 
 export interface AskedEffect {

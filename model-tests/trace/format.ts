@@ -1,5 +1,5 @@
 /**
- * Types of the lines in a trace (written by src/runtime/tracer.ts). Each line is a JSON array: its number within the
+ * Types of the lines in a trace (written by src/common/telemetry/tracer.ts). Each line is a JSON array: its number within the
  * server's life, its kind, and further values. `format.schema.ts` contains the same as a Schema.
  *
  * A file contains the lives of one server in sequence; each starts with a `server` line, numbered 1.

@@ -22,7 +22,7 @@ import { checkTraces } from "../../model-tests/trace/check.ts";
 import { TraceRecorder } from "../../model-tests/trace/recorder.ts";
 import { formatViolation } from "../../model-tests/trace/violation.ts";
 import { charts } from "../../spec/charts.ts";
-import { initialStep, step, watchTransitions } from "../../src/runtime/chart-step.ts";
+import { initialStep, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../diagrams/coverage.ts";
 
 export interface MeasureOptions {

@@ -12,6 +12,7 @@ export const UNFIRED: Readonly<Record<string, Readonly<Record<string, string>>>>
       "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
   },
   "server-connection": {
-    "established OVERFLOWED#0": "after 16 MiB of events that nobody reads; src/serving/limits.test.ts writes them",
+    "established OVERFLOWED#0":
+      "after 16 MiB of events that nobody reads; src/server/requests/scheduler/limits.test.ts writes them",
   },
 };

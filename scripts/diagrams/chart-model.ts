@@ -1,7 +1,7 @@
 /** The content of a chart's diagram as plain data: nested boxes with text, and edges with labels. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import type { EventSource } from "../../spec/event-sources.ts";
-import { actionType, pathOf } from "../../src/runtime/hot-table.ts";
+import { actionType, pathOf } from "../../src/common/charts/hot-table.ts";
 import { assignments, effectNames } from "./effect-names.ts";
 
 /** "elsewhere" represents a state of another figure. */

@@ -1,5 +1,5 @@
 /** Determines the names of an action's effects, even if its params are a function of context and event. */
-import { actionType } from "../../src/runtime/hot-table.ts";
+import { actionType } from "../../src/common/charts/hot-table.ts";
 
 /** The effects of an action as short texts: "broadcast.open", "packet.send LEADERINFO". Empty for `assign`. */
 export function effectNames(action: unknown): string[] {

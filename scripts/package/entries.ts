@@ -8,8 +8,8 @@ export const ENTRIES: Entries = {
   recipes: "src/client/recipes/index.ts",
   testing: "src/testing/index.ts",
   server: "src/host/start-server.ts",
-  "compat/node-zookeeper-client": "src/compat/node-zookeeper-client.ts",
-  "compat/zookeeper": "src/compat/zookeeper.ts",
+  "compat/node-zookeeper-client": "src/client/compat/node-zookeeper-client.ts",
+  "compat/zookeeper": "src/client/compat/zookeeper.ts",
   cli: "src/cli/main.ts",
 };
 

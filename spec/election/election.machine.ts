@@ -33,7 +33,7 @@ export const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
 
 /**
  * With an election every millisecond, this round would be reached after 9000 years. Votes of later rounds are invalid
- * and are dropped earlier (src/replication/plausibility-checks.ts). The limit keeps the round within the range of safe integers.
+ * and are dropped earlier (src/server/replication/plausibility-checks.ts). The limit keeps the round within the range of safe integers.
  */
 export const MAX_ROUND = 2 ** 48;
 

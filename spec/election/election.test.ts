@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ChartRunner } from "../../src/runtime/chart.ts";
+import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
 import { type ElectionEffect, electionMachine } from "./election.machine.ts";
 

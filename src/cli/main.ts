@@ -1,5 +1,5 @@
 /** `bin/zoetrope`: runs the given command. Commands load only the modules that they need, so that `help` is fast. */
-import { FULL_VERSION, PRODUCT_VERSION } from "../runtime/version.ts";
+import { FULL_VERSION, PRODUCT_VERSION } from "../common/version.ts";
 
 const HELP = `Zoetrope ${PRODUCT_VERSION}: a coordination service for ZooKeeper clients, built from statecharts.
 
@@ -47,17 +47,17 @@ type Command = (args: readonly string[]) => Promise<number>;
 
 const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   server: async () => (await import("./server.ts")).serverCommand,
-  start: async () => (await import("./start.ts")).startCommand,
+  start: async () => (await import("./start/command.ts")).startCommand,
   lead: async () => (await import("./lead.ts")).leadCommand,
-  "check-migration": async () => (await import("./migration.ts")).checkMigrationCommand,
+  "check-migration": async () => (await import("./migration/command.ts")).checkMigrationCommand,
   test: async () => (await import("./test-ensemble.ts")).testCommand,
-  explain: async () => (await import("./explain.ts")).explainCommand,
-  backup: async () => (await import("./archive.ts")).backupCommand,
-  restore: async () => (await import("./archive.ts")).restoreCommand,
-  inspect: async () => (await import("./archive.ts")).inspectCommand,
-  compare: async () => (await import("./archive.ts")).compareCommand,
-  cut: async () => (await import("./archive.ts")).cutCommand,
-  cli: async () => (await import("./cli.ts")).cliCommand,
+  explain: async () => (await import("./explain/command.ts")).explainCommand,
+  backup: async () => (await import("./backup/commands/commands.ts")).backupCommand,
+  restore: async () => (await import("./backup/commands/commands.ts")).restoreCommand,
+  inspect: async () => (await import("./backup/commands/commands.ts")).inspectCommand,
+  compare: async () => (await import("./backup/commands/commands.ts")).compareCommand,
+  cut: async () => (await import("./backup/commands/commands.ts")).cutCommand,
+  cli: async () => (await import("./shell/command.ts")).cliCommand,
   version: async () => withoutOptions(`Zoetrope ${PRODUCT_VERSION} (ZooKeeper ${FULL_VERSION})\n`),
   help: async () => withoutOptions(HELP),
 };

@@ -1,8 +1,8 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
-import { startFailure } from "../host/load-config.ts";
-import { processReportLog } from "../host/report-log.ts";
+import { startFailure } from "../host/config/load-config.ts";
+import { processReportLog } from "../host/logging/report-log.ts";
 import { startServer } from "../host/start-server.ts";
-import { systemProperties } from "../settings/properties.ts";
+import { systemProperties } from "../server/config/properties.ts";
 
 /**
  * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it could not start or

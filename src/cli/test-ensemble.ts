@@ -8,7 +8,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { parseArgs } from "node:util";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { foreignPage } from "../host/admin/callers.ts";
+import { foreignPage } from "../host/http/callers.ts";
 import { type Duration, type EnsembleSnapshot, TestEnsemble, type Tree } from "../testing/index.ts";
 
 const HOST = "127.0.0.1";

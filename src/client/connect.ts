@@ -1,8 +1,8 @@
 /** Opens a session. */
-import type { Reporter } from "../boundary/environment.ts";
-import { parseConnectString } from "./connect-string.ts";
-import { ConnectionCore } from "./connection-core.ts";
-import type { BackoffOptions, SessionCredentials } from "./connection-options.ts";
+import type { Reporter } from "../common/io/environment.ts";
+import { parseConnectString } from "./connection/connect-string.ts";
+import { ConnectionCore } from "./connection/connection-core.ts";
+import type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
 import { diagnosticsObserver } from "./diagnostics.ts";
 import { BadArguments } from "./errors.ts";
 import type { ClientIoEffect, ClientWorld } from "./io.ts";

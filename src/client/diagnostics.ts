@@ -6,7 +6,7 @@
  * - `zoetrope:state`: every change of a client's state, as StateDiagnostics
  */
 import { channel } from "node:diagnostics_channel";
-import { opName } from "../protocol/opcodes.ts";
+import { opName } from "../common/protocol/opcodes.ts";
 import type { ClientObserver, ConnectionInfo } from "./observer.ts";
 
 export interface RequestDiagnostics extends ConnectionInfo {

@@ -1,5 +1,5 @@
 /** Errors that operations reject with (KeeperException): one class per code that applications need to distinguish. */
-import { ErrorCode } from "../protocol/error-codes.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
 
 /** The application closed the client; never sent by a server (ZCLOSING of the C client). */
 export const CLOSING = -116;

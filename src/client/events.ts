@@ -1,5 +1,5 @@
 /** Watches and session states as `for await` loops. */
-import { ErrorCode } from "../protocol/error-codes.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { Inbox } from "./async-queue.ts";
 import { ConnectionLoss, errorFor } from "./errors.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";

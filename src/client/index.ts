@@ -1,10 +1,10 @@
 /** The TypeScript client, for Zoetrope and Apache ZooKeeper. */
 export type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
-export { ErrorCode } from "../protocol/error-codes.ts";
-export { OpCode, Perms } from "../protocol/opcodes.ts";
-export type { ClientPhase } from "./client-phase.ts";
+export { ErrorCode } from "../common/protocol/error-codes.ts";
+export { OpCode, Perms } from "../common/protocol/opcodes.ts";
 export { type ClientOptions, connect } from "./connect.ts";
-export type { BackoffOptions, SessionCredentials } from "./connection-options.ts";
+export type { ClientPhase } from "./connection/client-phase.ts";
+export type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
 export type { RequestDiagnostics, StateDiagnostics } from "./diagnostics.ts";
 export * from "./errors.ts";
 export type { WatchOptions } from "./events.ts";

@@ -1,8 +1,8 @@
 /** Converts arguments of operations to their protocol form. */
 import type { Acl } from "../../spec/vocabulary.ts";
-import type { MultiOp } from "../protocol/multi.ts";
-import { CreateFlags, OpCode, Perms } from "../protocol/opcodes.ts";
-import { validatePath } from "../protocol/path.ts";
+import type { MultiOp } from "../common/protocol/multi.ts";
+import { CreateFlags, OpCode, Perms } from "../common/protocol/opcodes.ts";
+import { validatePath } from "../common/protocol/path.ts";
 import { withChroot } from "./replies.ts";
 
 /** Text is sent as UTF-8; null differs from empty. */

@@ -1,9 +1,9 @@
 /** Converts replies to the values that operations resolve with. Paths are relative to the client's chroot. */
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../protocol/error-codes.ts";
-import type { JuteReader } from "../protocol/jute-reader.ts";
-import { readMultiResponse, type MultiResult as WireResult } from "../protocol/multi.ts";
-import { OpCode } from "../protocol/opcodes.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import type { JuteReader } from "../common/protocol/jute/jute-reader.ts";
+import { readMultiResponse, type MultiResult as WireResult } from "../common/protocol/multi.ts";
+import { OpCode } from "../common/protocol/opcodes.ts";
 import {
   Create2Response,
   CreateResponse,
@@ -14,7 +14,7 @@ import {
   GetEphemeralsResponse,
   Stat as StatRecord,
   WhoAmIResponse,
-} from "../protocol/records.ts";
+} from "../common/protocol/records.ts";
 import { errorFor, type ZooKeeperError } from "./errors.ts";
 
 /** A node's metadata. */

@@ -1,9 +1,9 @@
 /** The session of a client: its state, how it begins and how it ends. */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../protocol/error-codes.ts";
-import { type ClientPhase, SESSION_STATES } from "./client-phase.ts";
-import { parseConnectString } from "./connect-string.ts";
-import type { ConnectionCore } from "./connection-core.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { type ClientPhase, SESSION_STATES } from "./connection/client-phase.ts";
+import { parseConnectString } from "./connection/connect-string.ts";
+import type { ConnectionCore } from "./connection/connection-core.ts";
 import { BadArguments, CLOSING, errorFor } from "./errors.ts";
 import { sessionStates } from "./events.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";

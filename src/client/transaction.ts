@@ -1,5 +1,5 @@
 /** Builds a multi step by step. Either all of its ops take effect, or none. */
-import { assert } from "../runtime/assert.ts";
+import { assert } from "../common/assert.ts";
 import type { CreateOptions, Data, TransactionOp } from "./operations.ts";
 import type { MultiResult } from "./replies.ts";
 

@@ -1,5 +1,5 @@
 /** The client's watches by absolute path, kept so that they can be set again on a new connection (ZKWatchManager). */
-import { EventType } from "../protocol/watch-events.ts";
+import { EventType } from "../common/protocol/watch-events.ts";
 
 /** Connection state of the session as the application sees it (Watcher.Event.KeeperState). */
 export type SessionState = "Disconnected" | "SyncConnected" | "AuthFailed" | "ConnectedReadOnly" | "Expired" | "Closed";

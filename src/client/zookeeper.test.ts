@@ -10,10 +10,10 @@ import {
   STAT,
 } from "../../model-tests/support/scripted-client-world.ts";
 import type { Acl } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../protocol/error-codes.ts";
-import { OpCode, Xid } from "../protocol/opcodes.ts";
-import { SetWatches, SetWatches2, Stat } from "../protocol/records.ts";
-import { EventType } from "../protocol/watch-events.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { OpCode, Xid } from "../common/protocol/opcodes.ts";
+import { SetWatches, SetWatches2, Stat } from "../common/protocol/records.ts";
+import { EventType } from "../common/protocol/watch-events.ts";
 import type { ReplyInfo, RequestInfo } from "./observer.ts";
 import type { WatchedEvent } from "./watches.ts";
 

@@ -3,11 +3,12 @@
  * in the order of the calls, so there is no need to await one before calling the next.
  */
 import type { Acl } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../protocol/error-codes.ts";
-import type { JuteWriter } from "../protocol/jute-writer.ts";
-import { type MultiOp, writeMultiRequest } from "../protocol/multi.ts";
-import { AddWatchMode, type CreateFlags, OpCode, WatcherType } from "../protocol/opcodes.ts";
-import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from "../protocol/records.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import type { JuteWriter } from "../common/protocol/jute/jute-writer.ts";
+import { type MultiOp, writeMultiRequest } from "../common/protocol/multi.ts";
+import { AddWatchMode, type CreateFlags, OpCode, WatcherType } from "../common/protocol/opcodes.ts";
+import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from "../common/protocol/records.ts";
+import { Request } from "./connection/request.ts";
 import { BadArguments, ConnectionLoss, errorFor } from "./errors.ts";
 import { type WatchOptions, watchEvents } from "./events.ts";
 import { type Limits, type Operations, operationsWith } from "./limits.ts";
@@ -29,7 +30,6 @@ import {
 } from "./operations.ts";
 import type { AclResult, ChildrenResult, CreateResult, DataResult, MultiResult, ReadResult, Stat } from "./replies.ts";
 import { withChroot } from "./replies.ts";
-import { Request } from "./request.ts";
 import { Session } from "./session.ts";
 import { Transaction } from "./transaction.ts";
 import type { WatchedEvent, WatchedEventType, Watcher, WatchKind } from "./watches.ts";

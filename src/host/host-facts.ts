@@ -3,8 +3,8 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { arch, freemem, homedir, hostname, type as osType, release, tmpdir, totalmem, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import type { HostFacts } from "../operator/view.ts";
-import { parseSnapshotName } from "../storage/file-names.ts";
+import type { HostFacts } from "../server/admin/view.ts";
+import { parseSnapshotName } from "../server/persistence/file-names.ts";
 
 /** Sizes are computed on request, since these commands are for operators and not time-critical. */
 export function hostFacts(config: { readonly dataDir: string; readonly dataLogDir: string }): HostFacts {

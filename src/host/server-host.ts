@@ -6,29 +6,29 @@
 
 import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import type { Cryptography } from "../boundary/cryptography.ts";
-import type { Environment, Reporter } from "../boundary/environment.ts";
-import type { Effect, Effects, Input } from "../boundary/io.ts";
-import { PRODUCT_VERSION } from "../runtime/version.ts";
+import type { Cryptography } from "../common/io/cryptography.ts";
+import type { Environment, Reporter } from "../common/io/environment.ts";
+import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
+import { PRODUCT_VERSION } from "../common/version.ts";
+import type { ServerConfig } from "../server/config/config.ts";
+import { firstZxidAfter } from "../server/persistence/new-history.ts";
 import { Server } from "../server/server.ts";
-import type { ServerConfig } from "../settings/config.ts";
-import { firstZxidAfter } from "../storage/new-history.ts";
-import type { Database } from "../tree/database.ts";
-import { openHttpServices } from "./admin/http-services.ts";
-import { type AuditLog, openAuditLog } from "./audit-log.ts";
-import { lockDirectories } from "./directory-lock.ts";
-import { claimDirectories } from "./directory-marks.ts";
-import { diskDirs, NodeDisk } from "./disk.ts";
+import type { Database } from "../server/tree/database.ts";
+import { watchKeytab } from "./config/keytab-watch.ts";
+import { MembershipFiles } from "./config/membership-files.ts";
+import { lockDirectories } from "./disk/directory-lock.ts";
+import { claimDirectories } from "./disk/directory-marks.ts";
+import { diskDirs, NodeDisk } from "./disk/disk.ts";
+import { LineFile } from "./disk/line-file.ts";
+import { replaceTree } from "./disk/replace-tree.ts";
 import { hostFacts } from "./host-facts.ts";
+import { openHttpServices } from "./http/http-services.ts";
 import { collectWhenIdle } from "./idle-collection.ts";
-import { watchKeytab } from "./keytab-watch.ts";
-import { LineFile } from "./line-file.ts";
-import { MembershipFiles } from "./membership-files.ts";
-import { warnWhileNotServing } from "./not-serving.ts";
-import { replaceTree } from "./replace-tree.ts";
+import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
+import { warnWhileNotServing } from "./logging/not-serving.ts";
+import { Sockets } from "./net/sockets.ts";
+import { transportsFor } from "./net/transports.ts";
 import type { RunningServer } from "./running-server.ts";
-import { Sockets } from "./sockets.ts";
-import { transportsFor } from "./transports.ts";
 
 /**
  * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would fill V8's young

@@ -1,7 +1,6 @@
 /** The view and the actions of a server for operator commands, evaluated on request. */
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { Authentication } from "../auth/authentication.ts";
-import type { Environment } from "../boundary/environment.ts";
+import type { Environment } from "../common/io/environment.ts";
 import type {
   ConnectionView,
   HostFacts,
@@ -10,8 +9,9 @@ import type {
   ServingMode,
   SessionsView,
   WatchesView,
-} from "../operator/view.ts";
-import type { ClientConnection } from "../serving/client-connection.ts";
+} from "./admin/view.ts";
+import { Authentication } from "./auth/authentication.ts";
+import type { ClientConnection } from "./requests/connection/client-connection.ts";
 import type { Server, ServerOptions } from "./server.ts";
 
 /** ZooTrace's default. */

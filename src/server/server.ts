@@ -6,31 +6,31 @@
  * LOG_APPENDED or ACK → commit → tree, watches, reply.
  */
 
-import type { Cryptography } from "../boundary/cryptography.ts";
-import type { Environment, Report, Reporter } from "../boundary/environment.ts";
-import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../boundary/io.ts";
-import type { ListHistory } from "../membership/ensemble-membership.ts";
-import { FourLetterWords } from "../operator/four-letter-words.ts";
-import type { HostFacts, OperatedServer, ServerActions, ServerView } from "../operator/view.ts";
-import { CommittedLog } from "../replication/committed-log.ts";
-import { EnsembleMember } from "../replication/ensemble-member.ts";
-import { Replica } from "../replication/replica.ts";
-import { assert } from "../runtime/assert.ts";
-import { ServerCounters } from "../runtime/counters.ts";
-import { MessageLog } from "../runtime/message-log.ts";
-import { StepClock } from "../runtime/step-clock.ts";
-import { type ChartSteps, ChartTrace } from "../runtime/trace.ts";
-import { TRACE_FORMAT, Tracer } from "../runtime/tracer.ts";
-import { Audit, type AuditEvent } from "../serving/audit.ts";
-import { ClientService, NEXT_TURN } from "../serving/client-service.ts";
-import { LEASE_CHECK } from "../serving/leases.ts";
-import type { ServerConfig } from "../settings/config.ts";
-import { Storage } from "../storage/storage.ts";
-import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "../storage/storage-facts.ts";
-import { traceWrites } from "../storage/trace-fact.ts";
-import { Database } from "../tree/database.ts";
-import { Departure } from "./departure.ts";
+import { assert } from "../common/assert.ts";
+import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
+import type { Cryptography } from "../common/io/cryptography.ts";
+import type { Environment, Report, Reporter } from "../common/io/environment.ts";
+import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../common/io/inputs-and-effects.ts";
+import { ServerCounters } from "../common/telemetry/counters.ts";
+import { MessageLog } from "../common/telemetry/message-log.ts";
+import { StepClock } from "../common/telemetry/step-clock.ts";
+import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
+import { FourLetterWords } from "./admin/four-letter-words.ts";
+import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
+import type { ServerConfig } from "./config/config.ts";
+import { Departure } from "./graceful-shutdown.ts";
+import { Storage } from "./persistence/storage.ts";
+import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "./persistence/storage-facts.ts";
+import { traceWrites } from "./persistence/trace-fact.ts";
+import { CommittedLog } from "./replication/committed-log.ts";
+import { EnsembleMember } from "./replication/ensemble-member.ts";
+import type { ListHistory } from "./replication/membership/ensemble-membership.ts";
+import { Replica } from "./replication/replica.ts";
+import { Audit, type AuditEvent } from "./requests/audit.ts";
+import { ClientService, NEXT_TURN } from "./requests/client-service.ts";
+import { LEASE_CHECK } from "./requests/connection/leases.ts";
 import { operatedServer } from "./server-view.ts";
+import { Database } from "./tree/database.ts";
 
 export interface ServerOptions {
   readonly config: ServerConfig;

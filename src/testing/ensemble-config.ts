@@ -1,5 +1,5 @@
 /** The zoo.cfg of an in-memory server. */
-import { parseConfig, type ServerConfig, withMyId } from "../settings/config.ts";
+import { parseConfig, type ServerConfig, withMyId } from "../server/config/config.ts";
 
 export const CLIENT_PORT = 2181;
 

@@ -12,7 +12,7 @@ import {
   setData,
   sync,
 } from "../../../model-tests/support/raw-requests.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { CostlyClient } from "../costly-client.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 

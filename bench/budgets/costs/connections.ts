@@ -3,8 +3,8 @@ import { connect } from "node:net";
 import { bytesOf, create, setData } from "../../../model-tests/support/raw-requests.ts";
 import { sleep } from "../../../model-tests/support/until.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
-import { writeInitialMessage, writeNotification } from "../../../src/protocol/notification.ts";
-import { PacketType, writeQuorumPacket } from "../../../src/protocol/quorum-packet.ts";
+import { writeInitialMessage, writeNotification } from "../../../src/common/protocol/quorum/notification.ts";
+import { PacketType, writeQuorumPacket } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 /** A new server introduces itself on the election port. A member would take its connection back at once. */

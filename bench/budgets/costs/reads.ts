@@ -10,7 +10,7 @@ import {
   type RawRequest,
 } from "../../../model-tests/support/raw-requests.ts";
 import { sleep } from "../../../model-tests/support/until.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ALMOST_MIB, type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const READS: readonly Cost[] = [

@@ -2,7 +2,7 @@
 
 import { similarText } from "../../../model-tests/support/colliding-names.ts";
 import { addWatch, create, exists, multi, setData, setWatches } from "../../../model-tests/support/raw-requests.ts";
-import { AddWatchMode } from "../../../src/protocol/opcodes.ts";
+import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 export const WATCHES: readonly Cost[] = [

@@ -3,7 +3,7 @@
 import { collidingNames } from "../../../model-tests/support/colliding-names.ts";
 import { addWatch, check, create, multi, remove, setData } from "../../../model-tests/support/raw-requests.ts";
 import { sleep } from "../../../model-tests/support/until.ts";
-import { AddWatchMode, OpCode } from "../../../src/protocol/opcodes.ts";
+import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const WRITES: readonly Cost[] = [

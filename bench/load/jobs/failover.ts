@@ -2,8 +2,8 @@
  * Sessions that write continuously while their leader is killed: measures when the next write is acknowledged, and when
  * all sessions are served again.
  */
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { SetDataRequest } from "../../../src/protocol/records.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { SetDataRequest } from "../../../src/common/protocol/records.ts";
 import { frame, nodePath } from "../requests.ts";
 import { WireSession } from "../wire-session.ts";
 import type { FailoverMission, FailoverOutcome, Stage } from "./job.ts";

@@ -1,6 +1,6 @@
 /** Many watches on one znode, and one watch on each of many znodes. */
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { CreateRequest, GetDataRequest, SetDataRequest } from "../../../src/protocol/records.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { CreateRequest, GetDataRequest, SetDataRequest } from "../../../src/common/protocol/records.ts";
 import { Histogram } from "../histogram.ts";
 import { frame, OPEN_ACL } from "../requests.ts";
 import type { WireSession } from "../wire-session.ts";

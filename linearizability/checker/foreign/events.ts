@@ -1,5 +1,5 @@
 /** The common form of other systems' histories: processes invoke and complete one operation at a time. */
-import { OperatingError } from "../../../src/runtime/errors.ts";
+import { OperatingError } from "../../../src/common/errors.ts";
 
 /**
  * BAD_LINE: not an event, or one that no model supports. NO_INVOKE: a completion without a request. BUSY: a process

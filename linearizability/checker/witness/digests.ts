@@ -4,9 +4,9 @@
  */
 import { readFileSync } from "node:fs";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { OperatingError } from "../../../src/runtime/errors.ts";
-import { SnapshotParser } from "../../../src/storage/snapshot-reader.ts";
-import { Database } from "../../../src/tree/database.ts";
+import { OperatingError } from "../../../src/common/errors.ts";
+import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
+import { Database } from "../../../src/server/tree/database.ts";
 import type { History } from "../../histories/history.ts";
 import type { Findings } from "../violation.ts";
 import type { MergedLog } from "./merged-log.ts";

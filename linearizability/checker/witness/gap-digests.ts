@@ -4,8 +4,8 @@
  * that was created and deleted would have changed its parent's Stat. Only a change that this txn itself overwrites
  * could be hidden, unless a client was told of it. The gap may still contain refused writes and session txns.
  */
-import { Database } from "../../../src/tree/database.ts";
-import { DIGEST_VERSION } from "../../../src/tree/digest.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import { DIGEST_VERSION } from "../../../src/server/tree/digest.ts";
 import type { LogGap, MergedLog } from "./merged-log.ts";
 
 /**

@@ -8,8 +8,8 @@
  * G has a gap, and nothing that depends on it is judged, unless digests prove that the tree did not change in between.
  */
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { opName } from "../../../src/protocol/opcodes.ts";
-import { decodeTxn, type Txn } from "../../../src/protocol/txn.ts";
+import { opName } from "../../../src/common/protocol/opcodes.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Findings } from "../violation.ts";
 import { Coverage } from "./coverage.ts";
 import { bridgedBy } from "./gap-digests.ts";

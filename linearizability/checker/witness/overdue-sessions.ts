@@ -3,7 +3,7 @@
  * appear in clients' answers as nodes that still exist, and in the logs, if there are any. A server may have noticed an
  * attempt to reconnect, so the time counts from the client's last attempt.
  */
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../histories/format.ts";
 import type { History, Noted } from "../../histories/history.ts";
 import { Op, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../histories/operations.ts";

@@ -1,6 +1,6 @@
 /** The history of one znode in the order of zxids, used to explain violations. */
 import type { SubWrite, Write } from "../../../spec/models/znode-tree.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../histories/history.ts";
 import { Op, Outcome } from "../../histories/operations.ts";
 import { requestOf, writeOf } from "./requests.ts";

@@ -1,8 +1,8 @@
 /** A request that the leader refuses before ordering it gets a zxid, but no position in its client's order. */
 import { expect, test } from "vitest";
 import { makeZxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../../src/protocol/error-codes.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { historyOf } from "../../histories/read-history.ts";
 import { type Asked, create } from "../../proof/requests.ts";
 import { Stage } from "../../proof/simulated-ensemble.ts";

@@ -10,9 +10,9 @@ import {
   ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
 import { formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../../src/protocol/error-codes.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import type { Txn } from "../../../src/protocol/txn.ts";
+import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../histories/history.ts";
 import { Outcome as Ended, MODES, Op, STAT_WIDTH } from "../../histories/operations.ts";
 import { describeDifference, quote } from "../describe.ts";

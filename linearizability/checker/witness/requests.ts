@@ -1,8 +1,8 @@
 /** Converts requests and txns to writes of the reference model. */
 import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import type { SubTxn, Txn, TxnBody } from "../../../src/protocol/txn.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { SubTxn, Txn, TxnBody } from "../../../src/common/protocol/txn.ts";
 import type { CreateMode as ModeName, SubOperation } from "../../histories/format.ts";
 import { MODES, Op, type Operations } from "../../histories/operations.ts";
 

@@ -3,9 +3,9 @@
  * up in G by (session, cxid); no txn occurs twice, and none occurs that nobody requested.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode, errorName } from "../../../src/protocol/error-codes.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../src/protocol/session-move.ts";
+import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
 import type { History } from "../../histories/history.ts";
 import { isWrite, Outcome } from "../../histories/operations.ts";
 import { describeOp } from "../describe.ts";

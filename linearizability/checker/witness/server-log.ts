@@ -4,11 +4,16 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { OperatingError } from "../../../src/runtime/errors.ts";
-import { parseLogName, parseSnapshotName, type SnapshotFile } from "../../../src/storage/file-names.ts";
-import { isLogHeader, LOG_HEADER_BYTES, lengthWithoutZeros, RecordScanner } from "../../../src/storage/log-format.ts";
-import { SnapshotParser } from "../../../src/storage/snapshot-reader.ts";
-import { Database } from "../../../src/tree/database.ts";
+import { OperatingError } from "../../../src/common/errors.ts";
+import { parseLogName, parseSnapshotName, type SnapshotFile } from "../../../src/server/persistence/file-names.ts";
+import {
+  isLogHeader,
+  LOG_HEADER_BYTES,
+  lengthWithoutZeros,
+  RecordScanner,
+} from "../../../src/server/persistence/log/log-format.ts";
+import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
+import { Database } from "../../../src/server/tree/database.ts";
 import { follows } from "./coverage.ts";
 
 const MAX_ENTRY_BYTES = 64 * 2 ** 20;

@@ -4,7 +4,7 @@
  * checks that nothing is executed after the end of a session, and that its ephemeral nodes are deleted.)
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../histories/history.ts";
 import { isWrite, Outcome } from "../../histories/operations.ts";
 import { describeOp } from "../describe.ts";

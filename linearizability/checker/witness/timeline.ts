@@ -3,7 +3,7 @@
  * White box: one row for each txn of the merged log. Black box: one row for each write that was answered or whose trace
  * was found (black-box.ts).
  */
-import type { Txn } from "../../../src/protocol/txn.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { Fog } from "./uncertain-state.ts";
 
 export const Fate = {

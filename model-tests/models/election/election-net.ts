@@ -1,6 +1,6 @@
 /**
  * The election part of a model's state: the production election chart of each server, and a channel for each ordered
- * pair of servers. As in src/replication/election-channels.ts, a channel keeps only the last unread message and sends
+ * pair of servers. As in src/server/replication/election/election-channels.ts, a channel keeps only the last unread message and sends
  * the last message again after a reconnection. The model that uses this class decides when servers start, look for a
  * leader, or crash.
  */

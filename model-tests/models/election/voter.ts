@@ -1,5 +1,5 @@
 /**
- * Production's election role (src/replication/election-role.ts) as a memoised part of a model: its next state and its
+ * Production's election role (src/server/replication/election/election-role.ts) as a memoised part of a model: its next state and its
  * messages for each event.
  */
 
@@ -10,8 +10,8 @@ import type { Ballot } from "../../../spec/election/vote-order.ts";
 import type { Decision, ElectionServer, Heard } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
-import { ElectionRole } from "../../../src/replication/election-role.ts";
-import { assert } from "../../../src/runtime/assert.ts";
+import { assert } from "../../../src/common/assert.ts";
+import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
 import { ChartMachine, type ChartState, type TimerFired } from "../../checker/chart-machine.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import { LocalMachine } from "../../checker/memo.ts";

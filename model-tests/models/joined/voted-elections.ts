@@ -1,7 +1,7 @@
 /**
  * Elections for the Zab models, in place of the oracle: each server's production election chart and their channels
  * (election-net.ts). The peer chart starts an election, and the election chart's decision is the peer chart's next
- * event in the same step, as in EnsembleMember (src/replication/ensemble-member.ts).
+ * event in the same step, as in EnsembleMember (src/server/replication/ensemble-member.ts).
  */
 
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";

@@ -1,6 +1,6 @@
 /**
  * MC11: the server list changes while leaders die and learners are behind. It is the ensemble of models/zab with
- * production's lists (src/membership) and their changes (src/replication/live-reconfiguration.ts).
+ * production's lists (src/server/replication/membership) and their changes (src/server/replication/membership/live-reconfiguration.ts).
  */
 
 import {

@@ -14,9 +14,9 @@ import {
   type SessionId,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { makeTxn } from "../../../src/protocol/txn.ts";
-import { LeaderBroadcast } from "../../../src/replication/leader-broadcast.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { makeTxn } from "../../../src/common/protocol/txn.ts";
+import { LeaderBroadcast } from "../../../src/server/replication/leader/leader-broadcast.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 

@@ -3,10 +3,10 @@
  */
 
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import type { Txn } from "../../../src/protocol/txn.ts";
-import { SessionTracker } from "../../../src/session/session-tracker.ts";
-import { Database } from "../../../src/tree/database.ts";
-import { TreeSnapshotter } from "../../../src/tree/snapshot-source.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 
 export type Slicer = (nodes: number) => Buffer | null;
 
@@ -49,7 +49,7 @@ export const PRODUCTION_REPLAY: ReplayRules = {
     return (nodes) => snapshotter.next(nodes);
   },
   steps: (txn) => [txn],
-  // The same condition as in Recovery (src/storage/recovery.ts).
+  // The same condition as in Recovery (src/server/persistence/recovery.ts).
   survivesTrunc: (snapshotZxid, zxid) => snapshotZxid <= zxid,
 };
 

@@ -2,11 +2,11 @@
 
 import type { RecoveredView } from "../../../spec/invariants/replay.invariants.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import type { Txn } from "../../../src/protocol/txn.ts";
-import { assert } from "../../../src/runtime/assert.ts";
-import type { Database } from "../../../src/tree/database.ts";
-import { TreeLoader } from "../../../src/tree/snapshot-source.ts";
+import { assert } from "../../../src/common/assert.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
+import type { Database } from "../../../src/server/tree/database.ts";
+import { TreeLoader } from "../../../src/server/tree/tree-snapshotter.ts";
 import { digestOf, dumpDatabase } from "../tree-world.ts";
 import type { ReplayRules, Slicer } from "./replay-rules.ts";
 import { BASE_ZXID, nextSequential, txnsOf } from "./replay-scripts.ts";

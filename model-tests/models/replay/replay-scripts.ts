@@ -1,11 +1,11 @@
 /** Requests represented by one letter each, and the txns that production's Prepare creates for a sequence of them. */
 
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
-import { CreateFlags, OpCode } from "../../../src/protocol/opcodes.ts";
-import { decodeTxn, type Txn } from "../../../src/protocol/txn.ts";
-import { Prepare } from "../../../src/serving/prepare.ts";
-import type { Database } from "../../../src/tree/database.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { CreateFlags, OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import { Prepare } from "../../../src/server/requests/write/prepare.ts";
+import type { Database } from "../../../src/server/tree/database.ts";
 import * as op from "../../support/raw-requests.ts";
 import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
 import { FIRST_SESSION, type ReplayRules, SECOND_SESSION } from "./replay-rules.ts";

@@ -1,10 +1,10 @@
 /** Production's ConnectionCore (chart, request stream, watch registry) of one client with two servers in its list. */
 
-import { ConnectionCore } from "../../../src/client/connection-core.ts";
+import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
+import { Request } from "../../../src/client/connection/request.ts";
 import type { ClientSocketId } from "../../../src/client/io.ts";
-import { Request } from "../../../src/client/request.ts";
 import type { WatchKind } from "../../../src/client/watches.ts";
-import { assert } from "../../../src/runtime/assert.ts";
+import { assert } from "../../../src/common/assert.ts";
 import * as raw from "../../support/raw-requests.ts";
 import type { Core } from "./replayed-part.ts";
 import { framesOf } from "./server-part.ts";

@@ -1,12 +1,12 @@
 /** Production's SessionTracker, Prepare and Database of a leader that serves no clients itself. */
 
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import { decodeTxn, type Txn } from "../../../src/protocol/txn.ts";
-import { assert } from "../../../src/runtime/assert.ts";
-import { Prepare } from "../../../src/serving/prepare.ts";
-import type { ServingConfig } from "../../../src/serving/serving-config.ts";
-import { SessionTracker } from "../../../src/session/session-tracker.ts";
-import type { Database } from "../../../src/tree/database.ts";
+import { assert } from "../../../src/common/assert.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import { Prepare } from "../../../src/server/requests/write/prepare.ts";
+import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
+import type { Database } from "../../../src/server/tree/database.ts";
 import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 import { chained, type PlainRequest, sessionOf } from "./server-part.ts";

@@ -5,16 +5,16 @@
 
 import { createHash } from "node:crypto";
 import type { ServerId, SessionId } from "../../../spec/vocabulary.ts";
-import type { Effects } from "../../../src/boundary/io.ts";
-import { decodeTxn, type Txn } from "../../../src/protocol/txn.ts";
-import { assert } from "../../../src/runtime/assert.ts";
-import { ServerCounters } from "../../../src/runtime/counters.ts";
-import { ClientService } from "../../../src/serving/client-service.ts";
-import type { ServingConfig } from "../../../src/serving/serving-config.ts";
-import type { Upstream, WriteRequest } from "../../../src/serving/upstream.ts";
-import { repeatable } from "../../../src/testing/cryptography.ts";
-import type { ApplyResult } from "../../../src/tree/apply-result.ts";
-import type { Database } from "../../../src/tree/database.ts";
+import { assert } from "../../../src/common/assert.ts";
+import type { Effects } from "../../../src/common/io/inputs-and-effects.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import { ServerCounters } from "../../../src/common/telemetry/counters.ts";
+import { ClientService } from "../../../src/server/requests/client-service.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import type { Upstream, WriteRequest } from "../../../src/server/requests/upstream.ts";
+import type { ApplyResult } from "../../../src/server/tree/apply-result.ts";
+import type { Database } from "../../../src/server/tree/database.ts";
+import { repeatable } from "../../../src/testing/host/cryptography.ts";
 import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 

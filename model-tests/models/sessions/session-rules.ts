@@ -2,8 +2,8 @@
  * The behaviour of the session models that mutants change. The default is production's; each mutant replaces one entry.
  */
 
-import type { ServingConfig } from "../../../src/serving/serving-config.ts";
-import { Database } from "../../../src/tree/database.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import { Database } from "../../../src/server/tree/database.ts";
 import type { Send } from "./client-part.ts";
 import { type MakeTracker, productionTracker } from "./leader-part.ts";
 import type { Hand, ServerOutput } from "./server-part.ts";

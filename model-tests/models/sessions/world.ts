@@ -4,11 +4,11 @@
  */
 
 import { makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../../src/protocol/error-codes.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
-import { OpCode, Xid } from "../../../src/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../src/protocol/session-move.ts";
-import { encodeTxn, makeTxn, type TxnBody } from "../../../src/protocol/txn.ts";
+import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode, Xid } from "../../../src/common/protocol/opcodes.ts";
+import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
+import { encodeTxn, makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
 import { hashOf } from "../../checker/fingerprint.ts";
 import { OPEN } from "../../support/raw-requests.ts";
 import { databases } from "../replay/replay-rules.ts";

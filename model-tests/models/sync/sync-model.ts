@@ -7,7 +7,7 @@
 import { SYNC_INVARIANTS, type SyncWorld } from "../../../spec/invariants/leadership.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import { LeadershipProof, type PingedLink } from "../../../src/replication/leadership-proof.ts";
+import { LeadershipProof, type PingedLink } from "../../../src/server/replication/leader/leadership-proof.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 

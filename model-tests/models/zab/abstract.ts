@@ -7,7 +7,7 @@ import type { ZabInvariant, ZabStepInvariant } from "../../../spec/invariants/za
 import type { GhostView, ListView, ServerView, ZabView } from "../../../spec/invariants/zab-view.ts";
 import { isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import { assert } from "../../../src/runtime/assert.ts";
+import { assert } from "../../../src/common/assert.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import { PairMemo } from "../../checker/memo.ts";
 import type { Properties, Words } from "../../checker/model.ts";

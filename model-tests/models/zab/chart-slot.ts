@@ -1,11 +1,11 @@
 /**
  * A chart within a server's step, with memoised transitions and the same order of effects as `ChartRunner`
- * (src/runtime/chart.ts).
+ * (src/common/charts/chart-runner.ts).
  */
 
 import type { AnyStateMachine, ContextFrom, EventFromLogic } from "xstate";
-import type { ChartRole, Charts, RunningChart } from "../../../src/runtime/charts.ts";
-import type { HotFunctions } from "../../../src/runtime/hot-handlers.ts";
+import type { ChartRole, Charts, RunningChart } from "../../../src/common/charts/chart-runners.ts";
+import type { HotFunctions } from "../../../src/common/charts/hot-handlers.ts";
 import type { ChartMachine, ChartState, TimerFired } from "../../checker/chart-machine.ts";
 
 type Handlers = Readonly<Record<string, (...input: unknown[]) => unknown>>;

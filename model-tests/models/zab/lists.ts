@@ -6,7 +6,7 @@
 import type { History, Txn } from "../../../spec/invariants/zab-view.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import { type Membership, membershipText } from "../../../src/membership/membership.ts";
+import { type Membership, membershipText } from "../../../src/server/config/ensemble/membership.ts";
 
 /** Values from here on are changes; the rest of the value has a bit for each server. */
 const CHANGE = 128;

@@ -1,22 +1,22 @@
 /**
- * One server during one step: production's `Peer` with its roles (src/replication) in an environment of plain data. A
+ * One server during one step: production's `Peer` with its roles (src/server/replication) in an environment of plain data. A
  * step loads a `ServerState`, executes an event, and stores the new state.
  */
 
 import { lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import type { Txn } from "../../../src/protocol/txn.ts";
-import type { LeaderBroadcast, Proposal } from "../../../src/replication/leader-broadcast.ts";
-import type { LeaderRole } from "../../../src/replication/leader-role.ts";
-import type { LearnerHandler } from "../../../src/replication/learner-handler.ts";
-import type { LearnerRole } from "../../../src/replication/learner-role.ts";
-import type { Peer } from "../../../src/replication/peer.ts";
-import type { Primary } from "../../../src/replication/primary.ts";
-import type { Leadership, RoleWorld } from "../../../src/replication/role-world.ts";
-import { assert } from "../../../src/runtime/assert.ts";
-import { ServerCounters } from "../../../src/runtime/counters.ts";
-import type { WriteRequest } from "../../../src/serving/upstream.ts";
+import { assert } from "../../../src/common/assert.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { ServerCounters } from "../../../src/common/telemetry/counters.ts";
+import type { LeaderBroadcast, Proposal } from "../../../src/server/replication/leader/leader-broadcast.ts";
+import type { LeaderRole } from "../../../src/server/replication/leader/leader-role.ts";
+import type { LearnerHandler } from "../../../src/server/replication/leader/learner-handler.ts";
+import type { Primary } from "../../../src/server/replication/leader/primary.ts";
+import type { LearnerRole } from "../../../src/server/replication/learner/learner-role.ts";
+import type { Peer } from "../../../src/server/replication/peer.ts";
+import type { Leadership, RoleWorld } from "../../../src/server/replication/role-world.ts";
+import type { WriteRequest } from "../../../src/server/requests/upstream.ts";
 import type { ChartState } from "../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./lists.ts";
@@ -413,7 +413,7 @@ const proposalOf = (zxid: Zxid, entry: Buffer): Proposal => {
 };
 
 /**
- * Replaces Primary (src/replication), which turns requests into proposals. It has no sessions; a request is a number.
+ * Replaces Primary (src/server/replication), which turns requests into proposals. It has no sessions; a request is a number.
  */
 class ModelPrimary {
   readonly mode = "leader";

@@ -3,11 +3,17 @@
 import type { Txn } from "../../../spec/invariants/zab-view.ts";
 import { isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { LearnerKind, Zxid } from "../../../spec/vocabulary.ts";
-import type { EnsembleMembership, MembershipState } from "../../../src/membership/ensemble-membership.ts";
-import { membershipText } from "../../../src/membership/membership.ts";
-import type { LiveReconfiguration, LiveReconfigurationOptions } from "../../../src/replication/live-reconfiguration.ts";
-import { type RoleMembership, SAME_LIST } from "../../../src/replication/role-world.ts";
-import { assert } from "../../../src/runtime/assert.ts";
+import { assert } from "../../../src/common/assert.ts";
+import { membershipText } from "../../../src/server/config/ensemble/membership.ts";
+import type {
+  EnsembleMembership,
+  MembershipState,
+} from "../../../src/server/replication/membership/ensemble-membership.ts";
+import type {
+  LiveReconfiguration,
+  LiveReconfigurationOptions,
+} from "../../../src/server/replication/membership/live-reconfiguration.ts";
+import { type RoleMembership, SAME_LIST } from "../../../src/server/replication/role-world.ts";
 import { isChange, lastChange, listOf, textOfChange, votersOfChange } from "./lists.ts";
 import type { Member } from "./member.ts";
 import type { MemberSetting } from "./server-state.ts";

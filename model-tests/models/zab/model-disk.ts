@@ -1,5 +1,5 @@
 /**
- * A server's disk: durable data and pending writes. It corresponds to src/storage, with as much detail as crashes can
+ * A server's disk: durable data and pending writes. It corresponds to src/server/persistence, with as much detail as crashes can
  * reveal. Recovery and truncation execute the production chart to its end.
  */
 
@@ -7,9 +7,9 @@ import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import type { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut, RecoveryEffect } from "../../../spec/storage/recovery-setup.ts";
 import { type Epoch, NO_EPOCH, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import { follows } from "../../../src/storage/log-format.ts";
-import { leapsOver } from "../../../src/storage/log-replay.ts";
-import type { EpochKind, StorageFact } from "../../../src/storage/storage-facts.ts";
+import { follows } from "../../../src/server/persistence/log/log-format.ts";
+import { leapsOver } from "../../../src/server/persistence/log/log-replay.ts";
+import type { EpochKind, StorageFact } from "../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../checker/chart-machine.ts";
 import { ChartSlot } from "./chart-slot.ts";
 
@@ -28,7 +28,7 @@ export interface DiskState {
   /** The group that is being written and synced, and the next one. */
   readonly writing: History;
   readonly gathered: History;
-  /** The second line of currentEpoch: see src/membership/deciding-lists.ts. */
+  /** The second line of currentEpoch: see src/server/replication/membership/joint-configuration.ts. */
   readonly note: string | null;
   readonly epochWrites: readonly EpochWrite[];
   /** A leader's tree that is being written. `cutting`: later txns must be removed from the log first. */

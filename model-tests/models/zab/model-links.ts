@@ -1,8 +1,8 @@
-/** The two ends of a link between servers (PacketLink in src/replication); packets are plain values of the model. */
+/** The two ends of a link between servers (PacketLink in src/server/replication); packets are plain values of the model. */
 
 import { epochOf, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import { PacketType } from "../../../src/protocol/quorum-packet.ts";
-import type { PacketLink } from "../../../src/replication/packet-link.ts";
+import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import type { PacketLink } from "../../../src/server/replication/packet-link.ts";
 import type { StoredCharts } from "./chart-slot.ts";
 import type { Slot } from "./outputs.ts";
 import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";

@@ -1,10 +1,10 @@
-/** The log as the roles use it (Storage in src/storage), on the model's disk. */
+/** The log as the roles use it (Storage in src/server/persistence), on the model's disk. */
 
 import type { History } from "../../../spec/invariants/zab-view.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
-import type { RoleLog } from "../../../src/replication/role-world.ts";
-import { assert } from "../../../src/runtime/assert.ts";
-import type { EpochKind, LogReading, LogVisitor, RareFact } from "../../../src/storage/storage-facts.ts";
+import { assert } from "../../../src/common/assert.ts";
+import type { EpochKind, LogReading, LogVisitor, RareFact } from "../../../src/server/persistence/storage-facts.ts";
+import type { RoleLog } from "../../../src/server/replication/role-world.ts";
 import type { ModelDisk, Recovered } from "./model-disk.ts";
 import { entryOf } from "./values.ts";
 

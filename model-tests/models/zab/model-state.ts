@@ -1,12 +1,12 @@
-/** The roles' replicated state (Replica in src/replication); the list of applied txns represents the tree. */
+/** The roles' replicated state (Replica in src/server/replication); the list of applied txns represents the tree. */
 
 import { type History, lastZxid, type Txn } from "../../../spec/invariants/zab-view.ts";
 import { ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { CommittedLog } from "../../../src/replication/committed-log.ts";
-import type { SnapshotSlices } from "../../../src/replication/history-sender.ts";
-import type { SnapshotSink } from "../../../src/replication/leader-connection.ts";
-import type { RoleState } from "../../../src/replication/role-world.ts";
-import { assert } from "../../../src/runtime/assert.ts";
+import { assert } from "../../../src/common/assert.ts";
+import type { CommittedLog } from "../../../src/server/replication/committed-log.ts";
+import type { SnapshotSlices } from "../../../src/server/replication/leader/history-sender.ts";
+import type { SnapshotSink } from "../../../src/server/replication/learner/leader-connection.ts";
+import type { RoleState } from "../../../src/server/replication/role-world.ts";
 import type { StoredCharts } from "./chart-slot.ts";
 import type { Recovered } from "./model-disk.ts";
 import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";

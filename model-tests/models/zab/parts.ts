@@ -6,12 +6,12 @@
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import { DecidingLists } from "../../../src/membership/deciding-lists.ts";
-import { EnsembleMembership } from "../../../src/membership/ensemble-membership.ts";
-import { CommittedLog } from "../../../src/replication/committed-log.ts";
-import { LiveReconfiguration } from "../../../src/replication/live-reconfiguration.ts";
-import { Peer } from "../../../src/replication/peer.ts";
-import { ROLE_PARTS } from "../../../src/replication/role-parts.ts";
+import { CommittedLog } from "../../../src/server/replication/committed-log.ts";
+import { EnsembleMembership } from "../../../src/server/replication/membership/ensemble-membership.ts";
+import { DecidingLists } from "../../../src/server/replication/membership/joint-configuration.ts";
+import { LiveReconfiguration } from "../../../src/server/replication/membership/live-reconfiguration.ts";
+import { Peer } from "../../../src/server/replication/peer.ts";
+import { ROLE_PARTS } from "../../../src/server/replication/role-parts.ts";
 import { Member } from "./member.ts";
 import { type Members, SameMembers } from "./members.ts";
 import { ModelDisk } from "./model-disk.ts";

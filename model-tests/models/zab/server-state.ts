@@ -6,10 +6,10 @@ import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { MembershipState } from "../../../src/membership/ensemble-membership.ts";
-import type { LeaderBroadcastState } from "../../../src/replication/leader-broadcast.ts";
-import type { LearnerBroadcastState } from "../../../src/replication/learner-broadcast.ts";
-import type { LearnerHistoryState } from "../../../src/replication/learner-history.ts";
+import type { LeaderBroadcastState } from "../../../src/server/replication/leader/leader-broadcast.ts";
+import type { LearnerBroadcastState } from "../../../src/server/replication/learner/learner-broadcast.ts";
+import type { LearnerHistoryState } from "../../../src/server/replication/learner/learner-history.ts";
+import type { MembershipState } from "../../../src/server/replication/membership/ensemble-membership.ts";
 import type { ChartMachine, ChartState } from "../../checker/chart-machine.ts";
 import type { DiskState, RecoveryChart } from "./model-disk.ts";
 import type { LogState } from "./model-log.ts";
@@ -19,7 +19,7 @@ import type { ZabParts } from "./parts.ts";
 import type { DownPacket, UpPacket } from "./values.ts";
 
 /**
- * The states of the roles (src/replication), with txns instead of entries, and links identified by the server at the
+ * The states of the roles (src/server/replication), with txns instead of entries, and links identified by the server at the
  * other end.
  */
 export interface LeaderState {

@@ -8,15 +8,15 @@
  */
 
 import { counterOf, type Epoch, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import { PacketType } from "../../../src/protocol/quorum-packet.ts";
-import { CommittedLog } from "../../../src/replication/committed-log.ts";
+import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { follows } from "../../../src/server/persistence/log/log-format.ts";
+import { CommittedLog } from "../../../src/server/replication/committed-log.ts";
 import {
   type HistoryLink,
   HistorySender,
   type HistorySenderOptions,
   type LogStretch,
-} from "../../../src/replication/history-sender.ts";
-import { follows } from "../../../src/storage/log-format.ts";
+} from "../../../src/server/replication/leader/history-sender.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { type DiskState, EMPTY_DISK, ModelDisk, type RecoveryChart } from "./model-disk.ts";
@@ -215,7 +215,7 @@ function synchronized(
   return { plan, leader: history, learner: now, ended, uncommitted, wrong };
 }
 
-/** Simulates LeaderRole (src/replication/leader-role.ts) around HistorySender. */
+/** Simulates LeaderRole (src/server/replication/leader/leader-role.ts) around HistorySender. */
 class LeaderSide {
   history: Zxids;
   plan = "";

@@ -2,10 +2,14 @@
 
 import type { History, Txn } from "../../../spec/invariants/zab-view.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { LEARNER_PROTOCOL_VERSION, PacketType, type QuorumPacket } from "../../../src/protocol/quorum-packet.ts";
-import { LearnerInfo } from "../../../src/protocol/records.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import {
+  LEARNER_PROTOCOL_VERSION,
+  PacketType,
+  type QuorumPacket,
+} from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../../src/common/protocol/records.ts";
 
 /** From a leader to a learner. SNAPSHOT is the stream that follows SNAP. */
 export type DownPacket =

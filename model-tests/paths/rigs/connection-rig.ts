@@ -5,8 +5,8 @@
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ServerConnectionEvent } from "../../../spec/connection/server-connection.machine.ts";
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import { connectionTable, isServed } from "../../../src/serving/connection-table.ts";
-import { Connections } from "../../../src/serving/connections.ts";
+import { connectionTable, isServed } from "../../../src/server/requests/connection/connection-table.ts";
+import { Connections } from "../../../src/server/requests/connection/connections.ts";
 import * as op from "../../support/raw-requests.ts";
 import { type RawClient, request, StandaloneServer } from "../../support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
@@ -155,7 +155,7 @@ export class ConnectionRig extends RecordingRig {
         this.#turn();
         return null;
       case "OVERFLOWED":
-        return "asked for by 16 MiB of events that nobody reads: src/serving/limits.test.ts";
+        return "asked for by 16 MiB of events that nobody reads: src/server/requests/scheduler/limits.test.ts";
       case "SILENT":
         server.time.ms += SILENCE_MS;
         this.#turn();

@@ -2,15 +2,15 @@
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../spec/election/election.machine.ts";
 import { type Epoch, NO_ZXID, type PeerState, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Effect } from "../../../src/boundary/io.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
+import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   ElectionDecoder,
   NOTIFICATION_VERSION,
   writeInitialMessage,
   writeNotification,
-} from "../../../src/protocol/notification.ts";
-import { Tracer } from "../../../src/runtime/tracer.ts";
+} from "../../../src/common/protocol/quorum/notification.ts";
+import { Tracer } from "../../../src/common/telemetry/tracer.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "./isolated-election-role.ts";

@@ -1,13 +1,14 @@
 /**
  * A real ElectionRole with its port, but without a server. The test receives its outputs and sets the time in `nowMs`.
  */
-import { EnsembleMembership } from "../../../src/membership/ensemble-membership.ts";
-import { ElectionPort, type ElectionPortOptions } from "../../../src/replication/election-port.ts";
-import { ElectionRole } from "../../../src/replication/election-role.ts";
-import type { ElectionWorld } from "../../../src/replication/role-world.ts";
-import { ChartRunners, type ChartRunnersOptions } from "../../../src/runtime/charts.ts";
-import { MessageLog } from "../../../src/runtime/message-log.ts";
-import { membershipOf } from "../../../src/settings/config-quorum.ts";
+
+import { ChartRunners, type ChartRunnersOptions } from "../../../src/common/charts/chart-runners.ts";
+import { MessageLog } from "../../../src/common/telemetry/message-log.ts";
+import { membershipOf } from "../../../src/server/config/config-quorum.ts";
+import { ElectionPort, type ElectionPortOptions } from "../../../src/server/replication/election/election-port.ts";
+import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
+import { EnsembleMembership } from "../../../src/server/replication/membership/ensemble-membership.ts";
+import type { ElectionWorld } from "../../../src/server/replication/role-world.ts";
 import { parsedConfig } from "./parsed-config.ts";
 
 export interface Electorate {

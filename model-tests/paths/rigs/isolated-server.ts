@@ -4,18 +4,18 @@
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import type { DiskEffect, DiskInput } from "../../../src/boundary/disk-io.ts";
-import type { Effect, Effects, Input } from "../../../src/boundary/io.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
+import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
+import type { Effect, Effects, Input } from "../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   PacketType,
   type QuorumPacket,
   QuorumPacketDecoder,
   writeQuorumPacket,
-} from "../../../src/protocol/quorum-packet.ts";
+} from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { Server } from "../../../src/server/server.ts";
-import { repeatable } from "../../../src/testing/cryptography.ts";
-import type { FakeDisk } from "../../../src/testing/fake-disk.ts";
+import { repeatable } from "../../../src/testing/host/cryptography.ts";
+import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
 import { parsedConfig } from "./parsed-config.ts";
 
 export type Line = readonly [number, string, ...unknown[]];

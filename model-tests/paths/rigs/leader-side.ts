@@ -1,10 +1,10 @@
 /** Learners and clients of the server under test while it leads: their messages, and the expected reactions. */
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import { type Epoch, MAX_COUNTER, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { PacketType } from "../../../src/protocol/quorum-packet.ts";
-import { ConnectRequest, LearnerInfo } from "../../../src/protocol/records.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { ConnectRequest, LearnerInfo } from "../../../src/common/protocol/records.ts";
 import { type LoneServer, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 

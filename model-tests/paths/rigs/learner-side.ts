@@ -2,9 +2,9 @@
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import { makeZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import { PacketType, SNAP_SIGNATURE } from "../../../src/protocol/quorum-packet.ts";
-import { Database } from "../../../src/tree/database.ts";
-import { TreeSnapshotter } from "../../../src/tree/snapshot-source.ts";
+import { PacketType, SNAP_SIGNATURE } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 import { createTxn } from "../../simulator/storage-harness.ts";
 import { type LoneServer, packet } from "./isolated-server.ts";
 

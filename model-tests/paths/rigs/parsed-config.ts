@@ -1,4 +1,4 @@
-import { parseConfig, type ServerConfig, withMyId } from "../../../src/settings/config.ts";
+import { parseConfig, type ServerConfig, withMyId } from "../../../src/server/config/config.ts";
 
 const parsed = new Map<string, ServerConfig>();
 

@@ -1,7 +1,7 @@
 /** Contents of disks with which servers start. */
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { randomFrom } from "../../../src/testing/clock.ts";
-import { FakeDisk } from "../../../src/testing/fake-disk.ts";
+import { randomFrom } from "../../../src/testing/host/clock.ts";
+import { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
 import { createTxn, StorageHarness } from "../../simulator/storage-harness.ts";
 
 export interface DiskContent {

@@ -5,10 +5,14 @@
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import { makeZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Effect } from "../../../src/boundary/io.ts";
-import { JuteWriter } from "../../../src/protocol/jute-writer.ts";
-import { NOTIFICATION_VERSION, writeInitialMessage, writeNotification } from "../../../src/protocol/notification.ts";
-import { PacketType, packetName } from "../../../src/protocol/quorum-packet.ts";
+import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import {
+  NOTIFICATION_VERSION,
+  writeInitialMessage,
+  writeNotification,
+} from "../../../src/common/protocol/quorum/notification.ts";
+import { PacketType, packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { type Line, LoneServer, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";

@@ -1,12 +1,12 @@
 /** The recovery chart in a real Storage: the content of the disk determines its path, and any operation may fail. */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import type { DiskEffect, DiskInput } from "../../../src/boundary/disk-io.ts";
-import { logHeader } from "../../../src/storage/log-format.ts";
-import { Storage } from "../../../src/storage/storage.ts";
-import type { StorageFact } from "../../../src/storage/storage-facts.ts";
-import type { FakeDisk } from "../../../src/testing/fake-disk.ts";
-import { Database } from "../../../src/tree/database.ts";
+import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
+import { logHeader } from "../../../src/server/persistence/log/log-format.ts";
+import { Storage } from "../../../src/server/persistence/storage.ts";
+import type { StorageFact } from "../../../src/server/persistence/storage-facts.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
 import { SMALL_STORAGE, StorageHarness } from "../../simulator/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -2,10 +2,10 @@
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SessionEvent } from "../../../spec/session/session.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
-import { errorName } from "../../../src/protocol/error-codes.ts";
-import { OpCode } from "../../../src/protocol/opcodes.ts";
-import { makeTxn } from "../../../src/protocol/txn.ts";
-import { SessionTracker } from "../../../src/session/session-tracker.ts";
+import { errorName } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { makeTxn } from "../../../src/common/protocol/txn.ts";
+import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -5,7 +5,7 @@
  * wait in the same queue.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../protocol/error-codes.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { ConnectionLoss, errorFor, NodeExists, NoNode, OperationTimeout } from "../errors.ts";
 import type { Data } from "../operations.ts";
 import type { Watcher } from "../watches.ts";

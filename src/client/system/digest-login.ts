@@ -1,5 +1,5 @@
 /** The client's side of SASL DIGEST-MD5. */
-import { answerChallenge, CLIENT_LOGIN } from "../../protocol/digest-md5.ts";
+import { answerChallenge, CLIENT_LOGIN } from "../../common/protocol/digest-md5.ts";
 
 /** One login: takes the server's tokens and returns the client's. */
 export interface ClientLogin {

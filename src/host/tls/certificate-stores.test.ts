@@ -6,7 +6,7 @@ import { createSecureContext, getCiphers } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../model-tests/support/certificates.ts";
 import { javaCompiler } from "../../../model-tests/support/installed.ts";
-import { DEFAULTS } from "../../settings/config-keys.ts";
+import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { readCertificates } from "./certificate-stores.ts";
 import { opensslCipher } from "./cipher-suites.ts";
 

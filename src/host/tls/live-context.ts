@@ -4,8 +4,8 @@
  */
 import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
-import type { Reporter } from "../../boundary/environment.ts";
-import { PROTOCOLS, type TlsSettings } from "../../settings/tls-keys.ts";
+import type { Reporter } from "../../common/io/environment.ts";
+import { PROTOCOLS, type TlsSettings } from "../../server/config/keys/tls-keys.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
 import { isForTls13, opensslCipher } from "./cipher-suites.ts";

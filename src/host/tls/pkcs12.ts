@@ -2,7 +2,7 @@
  * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a key, and it trusts
  * every authority in a key store.
  */
-import { DerError, DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "../../auth/der.ts";
+import { DerError, DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "../../server/auth/der.ts";
 
 const Oid = {
   data: "1.2.840.113549.1.7.1",

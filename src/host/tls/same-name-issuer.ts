@@ -2,7 +2,7 @@
  * Certificates with the same name as their issuer, which are common in private setups. OpenSSL treats them as
  * self-signed and does not look for an issuer; Java accepts them.
  */
-import { DerTag, derChild, derChildren, readDer } from "../../auth/der.ts";
+import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
 
 /** OpenSSL's error for them, unless it finds another problem later, such as the date or the usage. */
 export const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority, openssl } from "../../../model-tests/support/certificates.ts";
-import type { Report } from "../../boundary/environment.ts";
-import { DEFAULTS } from "../../settings/config-keys.ts";
+import type { Report } from "../../common/io/environment.ts";
+import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";
 

@@ -3,8 +3,8 @@
  * and the simulated network.
  */
 import { createServer, type Server, type Socket } from "node:net";
-import type { VirtualClock } from "../clock.ts";
-import type { SimNetwork, SimStream } from "../network.ts";
+import type { VirtualClock } from "../host/clock.ts";
+import type { SimNetwork, SimStream } from "../host/network.ts";
 
 const HOST = "127.0.0.1";
 

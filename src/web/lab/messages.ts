@@ -1,8 +1,8 @@
 /** Determines the names of messages between servers and clients from their bytes. */
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import { notificationText, PEER_STATES } from "../../protocol/notification.ts";
-import { isHeartbeat, packetName } from "../../protocol/quorum-packet.ts";
-import type { Transmission } from "../../testing/network.ts";
+import { notificationText, PEER_STATES } from "../../common/protocol/quorum/notification.ts";
+import { isHeartbeat, packetName } from "../../common/protocol/quorum/quorum-packet.ts";
+import type { Transmission } from "../../testing/host/network.ts";
 
 export const CLIENT_PORT = 2181;
 export const QUORUM_PORT = 2888;

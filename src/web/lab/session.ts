@@ -1,5 +1,5 @@
 /** State of the page: a simulated ensemble, its shell, and the pace of time. */
-import { Shell } from "../../cli/cli-shell.ts";
+import { Shell } from "../../client/shell/shell.ts";
 import type { ConsoleLine } from "../player/shell.tsx";
 import { FIRST_SCENARIO, type Scenario, type TimedAction } from "./scenario-text.ts";
 import { type Action, LabWorld } from "./world.ts";

@@ -2,15 +2,16 @@
  * An ensemble of production servers in this page, with network, disks and clock in memory. Everything that happens
  * follows from the seed and the actions, so a scenario can be written as a short text.
  */
-import type { Report } from "../../boundary/environment.ts";
+
 import { registerWorld } from "../../client/world-registry.ts";
-import { ChartHistory } from "../../story/chart-history.ts";
-import { clientWorld } from "../../testing/client-world.ts";
-import { randomFrom, VirtualClock } from "../../testing/clock.ts";
+import { ChartHistory } from "../../common/incidents/chart-history.ts";
+import type { Report } from "../../common/io/environment.ts";
 import { CLIENT_PORT, memberConfig } from "../../testing/ensemble-config.ts";
-import { FakeDisk } from "../../testing/fake-disk.ts";
-import { SimNetwork } from "../../testing/network.ts";
-import { SimServer } from "../../testing/sim-server.ts";
+import { clientWorld } from "../../testing/host/client-world.ts";
+import { randomFrom, VirtualClock } from "../../testing/host/clock.ts";
+import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { SimNetwork } from "../../testing/host/network.ts";
+import { SimServer } from "../../testing/host/sim-server.ts";
 import { type Message, messageOf } from "./messages.ts";
 
 export type Action =

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ChartHistory } from "../../story/chart-history.ts";
+import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import type { Heard } from "./exchange.ts";
 import { headlineOf } from "./headline.ts";
 import { NOT_ASKED, type Status } from "./source.ts";

@@ -1,5 +1,5 @@
 /** The first sentence for an operator: who leads, since when, and why the last election took place. */
-import type { Step } from "../../story/chart-history.ts";
+import type { Step } from "../../common/incidents/chart-history.ts";
 import type { Heard } from "./exchange.ts";
 import { NOT_ASKED, type Source } from "./source.ts";
 

@@ -3,7 +3,7 @@
 import { FIGURES } from "virtual:figures";
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
-import type { Recording } from "../../story/recording.ts";
+import type { Recording } from "../../common/incidents/recording.ts";
 import { ServerStory } from "../player/server-story.tsx";
 import { meaningOf } from "../player/state-texts.ts";
 import { Clients } from "./clients.tsx";

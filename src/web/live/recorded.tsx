@@ -1,7 +1,7 @@
 /** Replays a recorded outage step by step. `zoetrope explain --page` writes this page. */
 import { FIGURES } from "virtual:figures";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { filmAt, type Recording } from "../../story/recording.ts";
+import { filmAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ServerStory } from "../player/server-story.tsx";
 import { phasesOf } from "../player/state-texts.ts";

@@ -1,4 +1,4 @@
-/** A client in this page whose connections are WebSockets to a server's AdminServer (src/host/admin/web-clients.ts). */
+/** A client in this page whose connections are WebSockets to a server's AdminServer (src/host/http/web-clients.ts). */
 import type { ClientSocketId, ClientWorld } from "../../client/io.ts";
 
 /**

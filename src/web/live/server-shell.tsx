@@ -1,7 +1,7 @@
 /** zkCli's commands, executed by the selected server. */
 import { useEffect, useReducer, useState } from "preact/hooks";
-import { Shell } from "../../cli/cli-shell.ts";
 import type { ClientWorld } from "../../client/io.ts";
+import { Shell } from "../../client/shell/shell.ts";
 import { registerWorld } from "../../client/world-registry.ts";
 import { type ConsoleLine, ShellPanel } from "../player/shell.tsx";
 import { worldAt } from "./remote-world.ts";

@@ -1,5 +1,5 @@
 /** Reads the state of one running server through its AdminServer. */
-import { ChartHistory } from "../../story/chart-history.ts";
+import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import { type Arrow, broadcastBetween, type Heard, type MessagesAnswer } from "./exchange.ts";
 
 export interface Status {

@@ -3,7 +3,7 @@
  * transitions, which can be selected.
  */
 import { useState } from "preact/hooks";
-import type { Step, ServerStory as Story } from "../../story/chart-history.ts";
+import type { Step, ServerStory as Story } from "../../common/incidents/chart-history.ts";
 import { ChartView } from "./chart-view.tsx";
 import { meaningOf, secondsText, triggerText } from "./state-texts.ts";
 

@@ -1,7 +1,7 @@
 /** Describes states with the texts of the charts. */
 import type { AnyStateNode } from "xstate";
 import { charts } from "../../../spec/charts.ts";
-import type { Step } from "../../story/chart-history.ts";
+import type { Step } from "../../common/incidents/chart-history.ts";
 
 const roots = new Map<string, AnyStateNode>(charts.map(({ machine }) => [machine.id, machine.root]));
 

@@ -1,0 +1,156 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { backupCommand, compareCommand, cutCommand, inspectCommand, restoreCommand } from "./commands.ts";
+
+/** Written by Apache ZooKeeper 3.8.0. */
+const APACHE = join(import.meta.dirname, "../../model-tests/storage/apache-3.8.0");
+
+const COMMANDS = {
+  backup: backupCommand,
+  compare: compareCommand,
+  cut: cutCommand,
+  inspect: inspectCommand,
+  restore: restoreCommand,
+};
+
+let directory: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "zoetrope-archive-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  cpSync(APACHE, join(directory, "server", "version-2"), { recursive: true });
+});
+
+async function run(command: keyof typeof COMMANDS, ...args: readonly string[]): Promise<string> {
+  const lines: unknown[] = [];
+  const take = (text: unknown): boolean => lines.push(text) > 0;
+  const spies = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, "write").mockImplementation(take));
+  try {
+    const exitCode = await COMMANDS[command](args.map((arg) => arg.replace("@", `${directory}/`)));
+    return `${lines.join("").replaceAll(`${directory}/`, "@")}exit code ${exitCode}`;
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+  }
+}
+
+test("inspect shows who wrote a node and when", async () => {
+  expect(await run("inspect", "@server", "--node", "/a")).toBe(`\
+2026-11-22T21:14:45.569Z  0x2  session 0x100005e54c80000 cxid 1  created 3 bytes "one"
+2026-11-22T21:14:45.609Z  0x8  session 0x100005e54c80000 cxid 7  changed version 1, 3 bytes "two"
+2026-11-22T21:14:45.621Z  0xc  session 0x100005e54c80000 cxid 11  changed version 2, 5 bytes "three"
+exit code 0`);
+  expect(await run("inspect", "@server", "--node", "/e")).toContain("deleted its session ended");
+  expect(await run("inspect", "@server", "--node", "/none")).toBe("No txn in these logs wrote /none.\nexit code 1");
+});
+
+test("inspect lists files, txns and nodes, compressed snapshots too", async () => {
+  const files = await run("inspect", "@server");
+  expect(files).toContain("snapshot.f  1124 bytes  10 nodes, 0 sessions, changes up to 0xf\n");
+  expect(files).toContain("log.10  1787 bytes  9 txns, 0x10 to 0x18, ");
+  expect(await run("inspect", "@server/version-2/log.1")).toContain("multi that failed");
+  expect(await run("inspect", "@server", "--txns")).toMatch(/ failed with NO[A-Z]+\n/);
+  const folder = join(directory, "server", "version-2");
+  writeFileSync(join(folder, "snapshot.f.gz"), gzipSync(readFileSync(join(folder, "snapshot.f"))));
+  expect(await run("inspect", "@server/version-2/snapshot.f.gz")).toBe(
+    await run("inspect", "@server", "--nodes", "--at", "0xf").then((text) => text.replace("The tree at 0xf:\n", "")),
+  );
+});
+
+test("a backup has the same nodes, and a restored directory has those of the chosen moment", async () => {
+  expect(await run("backup", "--once", "@server", "@copy")).toContain("txns=24");
+  expect(await run("compare", "@server", "@copy")).toContain("The nodes are the same.\nexit code 0");
+  expect(await run("restore", "@copy", "--to", "@new", "--at", "2026-11-22T21:14:45.604Z")).toContain(
+    "The tree at 0x6 has",
+  );
+  expect(await run("inspect", "@new", "--nodes")).toMatch(/\/empty /);
+  expect(await run("restore", "@copy", "--to", "@new")).toContain(
+    "is not empty: it contains snapshot.3e800000000.\nexit code 1",
+  );
+  const beyond = await run("restore", "@copy", "--to", "@other", "--at", "2026-11-23");
+  expect(beyond).toMatch(/The logs end at 2026-11-22T21:14:55.106Z, before 2026-11-23.*\nexit code 1/);
+});
+
+test("every refusal is reported in one sentence", async () => {
+  expect(await run("restore", "@server", "--to", "@new", "--dry-run")).toBe(
+    "--dry-run is for --into, not for --to.\nexit code 1",
+  );
+  writeFileSync(join(directory, "file"), "");
+  expect(await run("backup", "--once", "@server", "@file")).toMatch(/^EEXIST: .* '@file'\nexit code 1$/);
+  expect(await run("restore", "@server", "--into", "127.0.0.1:1")).toMatch(
+    /ConnectionLoss for \/: .*ECONNREFUSED.*\nexit code 1$/,
+  );
+});
+
+test("compare lists nodes and their differences", async () => {
+  const text = await run("compare", "@server/version-2/snapshot.0", "@server/version-2/snapshot.f");
+  expect(text).toContain("/locked  only in @server/version-2/snapshot.f\n");
+  expect(text).toMatch(/7 nodes differ\.\nexit code 1$/);
+});
+
+test("cut reports that no snapshot can be loaded", async () => {
+  const folder = join(directory, "server", "version-2");
+  for (const name of readdirSync(folder).filter((file) => file.startsWith("snapshot."))) {
+    const bytes = readFileSync(join(folder, name));
+    // The length of the first path of the tree.
+    bytes.fill(0x58, bytes.indexOf("/zookeeper") - 4, bytes.indexOf("/zookeeper"));
+    writeFileSync(join(folder, name), bytes);
+  }
+  expect(await run("cut", "@server")).toMatch(
+    /^No snapshot can be loaded \(snapshot\.f: BAD_LENGTH.*; snapshot\.0: BAD_LENGTH.*\)\. .*restore a backup\.\nexit code 1$/,
+  );
+});
+
+test("cut reports the txns after the damage and keeps a copy of them", async () => {
+  const log = join(directory, "server", "version-2", "log.10");
+  const bytes = readFileSync(log);
+  bytes[bytes.indexOf("/ttl")]! ^= 1;
+  writeFileSync(log, bytes);
+  expect(await run("cut", "@server")).toMatch(
+    /^log\.10 at offset \d+: a damaged record\. The history is complete up to 0x11\. After that point there are 6 complete txns, 0x13 to 0x18, .*\n.*cut --after 0x11 @server\nexit code 1$/,
+  );
+  expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
+  expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");
+  expect(readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10"))).toEqual(bytes);
+  expect(readdirSync(join(directory, "server", "version-2"))).toContain("snapshot.f");
+});
+
+test("cut does not call the end of a log damaged that a running server is writing", async () => {
+  const log = join(directory, "server", "version-2", "log.10");
+  const whole = readFileSync(log);
+  const partly = Buffer.from(whole);
+  partly.fill(0, whole.indexOf("/ttl"), whole.indexOf("/ttl") + 4);
+  writeFileSync(log, partly);
+  setTimeout(() => writeFileSync(log, whole), 100);
+  expect(await run("cut", "@server")).toMatch(/^A server is writing to @server: .*\nexit code 0$/);
+});
+
+test("the operator can give the new epoch, but not one of the old history", async () => {
+  expect(await run("restore", "@server", "--to", "@new", "--epoch", "0x20")).toContain("begins with 0x2000000000,");
+  for (const epoch of ["32", "", "40.5", "soon", "2097151"])
+    expect(await run("restore", "@new", "--to", "@other", "--epoch", epoch)).toMatch(
+      /a number from 33 to .*\nexit code 1$/,
+    );
+});
+
+test("cut refuses a member of an ensemble", async () => {
+  for (const name of ["myid", "version-2/currentEpoch"]) writeFileSync(join(directory, "server", name), "1");
+  expect(await run("cut", "--after", "0x11", "@server")).toMatch(
+    /restore @server --at 0x11 --to DIRECTORY\nexit code 1$/,
+  );
+});
+
+test("only the owner can read copies of the data", async () => {
+  await run("backup", "--once", "@server", "@copy");
+  await run("restore", "@copy", "--to", "@new");
+  await run("cut", "--after", "0x11", "@server");
+  const modeOf = (...path: string[]): number => statSync(join(directory, ...path)).mode & 0o777;
+  for (const copy of ["copy", "new", "server/set-aside-after-0x11"]) {
+    expect([modeOf(copy), modeOf(copy, "version-2")]).toEqual([0o700, 0o700]);
+    const files = readdirSync(join(directory, copy, "version-2"));
+    expect(new Set(files.map((name) => modeOf(copy, "version-2", name)))).toEqual(new Set([0o600]));
+  }
+  expect(modeOf("server/version-2/snapshot.3e800000000")).toBe(modeOf("server/version-2/snapshot.f"));
+});

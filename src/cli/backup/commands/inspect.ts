@@ -1,0 +1,161 @@
+/** `zoetrope inspect WHERE`: shows the content of logs and snapshots, and who wrote a node. */
+
+import { parseArgs } from "node:util";
+import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { escapeControls } from "../../../common/escape-controls.ts";
+import { decodeTxn, type Txn, timeOfEntry } from "../../../common/protocol/txn.ts";
+import type { LogFile, SnapshotFile } from "../../../server/persistence/file-names.ts";
+import type { Database } from "../../../server/tree/database.ts";
+import { nodesBelow } from "../../../server/tree/walk.ts";
+import type { DataDirectory } from "../data-directory.ts";
+import { Refusal } from "../refusal.ts";
+import { aclText, dataText, describeTxn, NodeStory } from "../txn-text.ts";
+import { momentOf, openDirectory, placeOf } from "./places.ts";
+
+const HELP = `Usage: zoetrope inspect [OPTIONS] WHERE
+
+Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache ZooKeeper. Changes nothing.
+
+  WHERE        a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)
+
+Without options: the files and the period that each covers. For a single log: its txns; for a single snapshot: its nodes.
+  --txns       every txn: time, zxid, session, the session's request number, what it changed
+  --node PATH  who created, changed and deleted a node, and when
+  --nodes      every node
+  --at MOMENT  with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest
+  --json       one object per line; data in base64
+`;
+
+/** Prints one result, either as data for programs or as text. */
+type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
+
+export async function inspect(args: readonly string[]): Promise<number> {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      txns: { type: "boolean", default: false },
+      nodes: { type: "boolean", default: false },
+      node: { type: "string" },
+      at: { type: "string" },
+      json: { type: "boolean", default: false },
+      help: { type: "boolean", short: "h" },
+    },
+  });
+  const [where, ...more] = positionals;
+  if (values.help === true || where === undefined || more.length > 0) {
+    (values.help === true ? process.stdout : process.stderr).write(HELP);
+    return values.help === true ? 0 : 2;
+  }
+  const print: Print = (row, text) =>
+    process.stdout.write(`${escapeControls(values.json ? JSON.stringify(row) : text)}\n`);
+  const { dirs, file } = placeOf(where);
+  await using open = openDirectory(dirs);
+  const { directory } = open;
+  const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
+  const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
+  if (values.node !== undefined) return (await tellStory(directory, logs, values.node, print)) ? 0 : 1;
+  if (values.txns || (file !== null && snapshot === undefined)) await tellTxns(directory, logs, print);
+  else if (snapshot !== undefined) tellNodes((await directory.treeIn(snapshot)).database, print);
+  else if (values.nodes) {
+    const at = values.at === undefined ? null : await momentOf(directory, values.at);
+    const { database, zxid, remarks } = await directory.treeAt(at);
+    for (const { message } of remarks) process.stderr.write(`${message}\n`);
+    if (!values.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
+    tellNodes(database, print);
+  } else {
+    for (const one of (await directory.snapshots()).reverse()) await aboutSnapshot(directory, one, print);
+    for (const log of logs) await aboutLog(directory, log, print);
+  }
+  return 0;
+}
+
+async function aboutSnapshot(directory: DataDirectory, file: SnapshotFile, print: Print): Promise<void> {
+  const { name, size } = file;
+  try {
+    const { database, showsUpTo } = await directory.treeIn(file);
+    const nodes = database.tree.descendantCount(database.tree.root) + 1;
+    const sessions = database.sessions.size;
+    const upTo = formatZxid(showsUpTo);
+    print(
+      { file: name, bytes: size, nodes, sessions, upTo },
+      `${name}  ${size} bytes  ${nodes} nodes, ${sessions} sessions, changes up to ${upTo}`,
+    );
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    print({ file: name, bytes: size, problem: error.message }, error.message);
+  }
+}
+
+async function aboutLog(directory: DataDirectory, log: LogFile, print: Print): Promise<void> {
+  const zxids: Zxid[] = [];
+  const times: string[] = [];
+  let txns = 0;
+  const [end] = await directory.walk([log], ({ zxid, entry }) => {
+    const place = Math.min(txns++, 1);
+    zxids[place] = zxid;
+    times[place] = iso(timeOfEntry(entry));
+    return true;
+  });
+  const { name: file } = log;
+  const bytes = end?.length ?? 0;
+  const [first = null, last = first] = zxids.map(formatZxid);
+  const [from = null, to = from] = times;
+  const contents = txns === 0 ? "no txns" : `${txns} txns, ${first} to ${last}, ${from} to ${to}`;
+  print({ file, bytes, txns, first, last, from, to }, `${file}  ${bytes} bytes  ${contents}`);
+}
+
+async function tellTxns(directory: DataDirectory, logs: readonly LogFile[], print: Print): Promise<void> {
+  await directory.walk(logs, ({ entry }) => {
+    const txn = decodeTxn(entry);
+    const what = describeTxn(txn);
+    print({ ...whoAndWhen(txn), what }, `${whoAndWhenText(txn)}  ${what}`);
+    return true;
+  });
+}
+
+async function tellStory(
+  directory: DataDirectory,
+  logs: readonly LogFile[],
+  path: string,
+  print: Print,
+): Promise<boolean> {
+  const story = new NodeStory(path);
+  let known = false;
+  await directory.walk(logs, ({ entry }) => {
+    const txn = decodeTxn(entry);
+    for (const { action, details } of story.changes(txn)) {
+      known = true;
+      print({ ...whoAndWhen(txn), action, details }, `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd());
+    }
+    return true;
+  });
+  if (!known) process.stderr.write(`No txn in these logs wrote ${path}.\n`);
+  return known;
+}
+
+function whoAndWhen({ zxid, time, sessionId, cxid }: Txn): Readonly<Record<string, unknown>> {
+  return { time: iso(time), zxid: formatZxid(zxid), session: formatSessionId(sessionId), cxid };
+}
+
+function whoAndWhenText({ zxid, time, sessionId, cxid }: Txn): string {
+  return `${iso(time)}  ${formatZxid(zxid)}  session ${formatSessionId(sessionId)} cxid ${cxid}`;
+}
+
+function tellNodes({ tree }: Database, print: Print): void {
+  for (const node of nodesBelow(tree, tree.root)) {
+    const [path, data, version] = [tree.path(node), tree.data(node), tree.version(node)];
+    const [kind, acl] = [tree.ephemeralKind(node), aclText(tree.acl(node))];
+    const [mzxid, mtime] = [formatZxid(tree.mzxid(node) as Zxid), iso(tree.mtime(node))];
+    const owner = kind === "ephemeral" ? formatSessionId(tree.ephemeralOwner(node) as SessionId) : null;
+    const special = kind === "persistent" ? "" : `  ${kind}${owner === null ? "" : ` of session ${owner}`}`;
+    print(
+      { path, data: data?.toString("base64") ?? null, version, mzxid, mtime, acl, kind, owner },
+      `${path}  ${dataText(data)}  version ${version}, ${mzxid}, ${mtime}  ${acl}${special}`,
+    );
+  }
+}
+
+function iso(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,290 @@
+/**
+ * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache ZooKeeper, or a backup. A
+ * running server may append to its newest log at the same time; the last complete record then counts as the end.
+ */
+import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { DiskArea } from "../../common/io/disk-io.ts";
+import type { Report } from "../../common/io/environment.ts";
+import { timeOfEntry } from "../../common/protocol/txn.ts";
+import type { DiskClient } from "../../server/persistence/disk-client.ts";
+import {
+  type LogFile,
+  logsFrom,
+  logsOf,
+  type SnapshotFile,
+  type StoredFile,
+  snapshotsOf,
+} from "../../server/persistence/file-names.ts";
+import { LogReplay } from "../../server/persistence/log/log-replay.ts";
+import { type LogEnd, LogWalk } from "../../server/persistence/log/log-walk.ts";
+import {
+  inspectSnapshot,
+  loadSnapshot,
+  type SnapshotVerdict,
+} from "../../server/persistence/snapshot/snapshot-reader.ts";
+import { Database } from "../../server/tree/database.ts";
+import { newestChange } from "../../server/tree/walk.ts";
+import { DiskRefusal, Refusal } from "./refusal.ts";
+
+const BATCH_BYTES = 2 ** 20;
+
+/** A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk. */
+export interface LoggedEntry {
+  readonly zxid: Zxid;
+  readonly entry: Buffer;
+  readonly file: LogFile;
+  /** Offset of the record in its file. */
+  readonly offset: number;
+}
+
+/** The tree right after a txn. */
+export interface TreeAt {
+  readonly database: Database;
+  readonly zxid: Zxid;
+  /** The snapshot from which it was built; later txns came from the logs. */
+  readonly snapshot: string;
+  /** Messages for the operator: snapshots that could not be used, digests that differ. */
+  readonly remarks: readonly Report[];
+}
+
+export class DataDirectory {
+  readonly disk: DiskClient;
+
+  constructor(disk: DiskClient) {
+    this.disk = disk;
+  }
+
+  /** Newest first. */
+  async snapshots(): Promise<SnapshotFile[]> {
+    return snapshotsOf(await this.list("snap"));
+  }
+
+  /** Oldest first. */
+  async logs(): Promise<LogFile[]> {
+    return logsOf(await this.list("log"));
+  }
+
+  /**
+   * Passes the records of these logs to `visit` in order, until it returns false. @returns the end of each file that
+   * was read completely
+   */
+  async walk(logs: readonly LogFile[], visit: (logged: LoggedEntry) => boolean): Promise<readonly LogEnd[]> {
+    const ends: LogEnd[] = [];
+    for await (const batch of this.batches(logs, 0, (end) => ends.push(end))) {
+      for (const logged of batch) if (!visit(logged)) return ends;
+    }
+    return ends;
+  }
+
+  /**
+   * The records of these logs in order, in batches of about 1 MiB. `from`: offset of a record in the first log; 0 =
+   * after its header.
+   */
+  async *batches(
+    logs: readonly LogFile[],
+    from = 0,
+    ended: (end: LogEnd) => void = () => {},
+  ): AsyncGenerator<readonly LoggedEntry[]> {
+    let batch: LoggedEntry[] = [];
+    let bytes = 0;
+    let over = false;
+    let wake = (): void => {};
+    let fail = (_refusal: Refusal): void => {};
+    const walk = new LogWalk(
+      this.disk,
+      logs,
+      {
+        record: ({ zxid, entry }, file, offset) => {
+          batch.push({ zxid, entry, file, offset });
+          bytes += entry.length;
+          if (bytes < BATCH_BYTES) return "on";
+          wake();
+          return "pause";
+        },
+        fileEnded: (end, next) => {
+          ended(end);
+          next();
+        },
+        done: () => {
+          over = true;
+          wake();
+        },
+        failed: (failure) => fail(new DiskRefusal(failure)),
+      },
+      from,
+    );
+    try {
+      for (let go = () => walk.start(); !over; go = () => walk.resume()) {
+        await new Promise<void>((resolve, reject) => {
+          [wake, fail] = [resolve, reject];
+          go();
+        });
+        const ready = batch;
+        batch = [];
+        bytes = 0;
+        yield ready;
+      }
+    } finally {
+      walk.stop();
+    }
+  }
+
+  /** The last txn in the logs or in the name of a snapshot; NO_ZXID if there is none. */
+  async lastZxid(): Promise<Zxid> {
+    const newestSnapshot = (await this.snapshots())[0]?.zxid ?? NO_ZXID;
+    let last = NO_ZXID;
+    // The newest log may not contain a record yet.
+    for (const log of (await this.logs()).reverse()) {
+      const [end] = await this.walk([log], () => true);
+      last = end?.lastZxid ?? NO_ZXID;
+      if (last !== NO_ZXID) break;
+    }
+    return Math.max(last, newestSnapshot) as Zxid;
+  }
+
+  /**
+   * The last txn up to a given time, by the leaders' clocks. The history up to there contains everything that was
+   * acknowledged by then, and nothing that was requested later. If a clock was set back, the history ends before the
+   * first txn with a later time.
+   */
+  async lastZxidBy(timeMs: number): Promise<Zxid> {
+    const logs = await this.logs();
+    const moment = new Date(timeMs).toISOString();
+    let from = logs.length;
+    let firstMs = Number.POSITIVE_INFINITY;
+    while (from > 0 && firstMs > timeMs) {
+      from--;
+      await this.walk([logs[from]!], ({ entry }) => {
+        firstMs = timeOfEntry(entry);
+        return false;
+      });
+    }
+    if (firstMs > timeMs) {
+      const begins =
+        firstMs === Number.POSITIVE_INFINITY
+          ? "there is no txn in the logs"
+          : `the logs begin at ${new Date(firstMs).toISOString()}`;
+      throw new Refusal(`The tree at ${moment} is unknown: ${begins}.`);
+    }
+    let last = NO_ZXID;
+    let lastMs = 0;
+    let later = false;
+    await this.walk(logs.slice(from), ({ zxid, entry }) => {
+      const ms = timeOfEntry(entry);
+      later = ms > timeMs;
+      if (!later) [last, lastMs] = [zxid, ms];
+      return !later;
+    });
+    if (later) return last;
+    throw new Refusal(
+      `The logs end at ${new Date(lastMs).toISOString()}, before ${moment}: later writes, if there were any, are missing. ` +
+        `To use the existing data, omit the moment or give the last txn: ${formatZxid(last)}.`,
+    );
+  }
+
+  /**
+   * The nodes of one snapshot as stored in the file. They may be from different moments while it was written.
+   * @throws Refusal if the snapshot is incomplete
+   */
+  async treeIn(file: SnapshotFile): Promise<{ readonly database: Database; readonly showsUpTo: Zxid }> {
+    const database = new Database({ extendedTypes: true });
+    const verdict = await this.#load(file, database);
+    if (verdict.type !== "whole") throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
+    database.lastProcessedZxid = file.zxid;
+    return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database.tree) };
+  }
+
+  /**
+   * The tree right after the txn `zxid`, or after the last one.
+   * @throws Refusal if it cannot be determined from the snapshots and logs
+   */
+  async treeAt(zxid: Zxid | null): Promise<TreeAt> {
+    const last = await this.lastZxid();
+    const limit = zxid ?? last;
+    if (limit > last) throw new Refusal(`The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`);
+    const remarks: Report[] = [];
+    const snapshots = await this.snapshots();
+    const earlier = snapshots.filter((file) => file.zxid <= limit);
+    for (const file of earlier) {
+      const database = new Database({ extendedTypes: true });
+      const verdict = await this.#load(file, database);
+      const reason = verdict.type === "whole" ? beyond(verdict, database, limit) : verdict.reason;
+      if (verdict.type !== "whole" || reason !== null) {
+        remarks.push({ level: "warn", message: `${file.name} is ignored: ${reason}.` });
+        continue;
+      }
+      database.lastProcessedZxid = file.zxid;
+      const unusable = earlier.map((one) => one.zxid).filter((one) => one > file.zxid);
+      await this.#replay(database, verdict, limit, unusable, (report) => remarks.push(report));
+      return { database, zxid: database.lastProcessedZxid, snapshot: file.name, remarks };
+    }
+    const oldest = snapshots.at(-1);
+    const known = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;
+    const passed = remarks.map(({ message }) => ` ${message}`).join("");
+    throw new Refusal(`The tree at ${formatZxid(limit)} requires a complete earlier snapshot, and ${known}.${passed}`);
+  }
+
+  list(area: DiskArea): Promise<readonly StoredFile[]> {
+    return new Promise((resolve, reject) =>
+      this.disk.list(area, (failure, files) => (failure === null ? resolve(files) : reject(new DiskRefusal(failure)))),
+    );
+  }
+
+  /** The reason why this snapshot cannot be loaded; null if it can. */
+  async problemOf(file: SnapshotFile): Promise<string | null> {
+    const verdict = await this.#load(file, new Database({ extendedTypes: true }));
+    return verdict.type === "whole" ? null : verdict.reason;
+  }
+
+  async #load(file: SnapshotFile, database: Database): Promise<Exclude<SnapshotVerdict, { type: "failed" }>> {
+    const finished = await this.#verdict((done) => inspectSnapshot(this.disk, file, done));
+    return finished.type === "whole"
+      ? this.#verdict((done) => loadSnapshot(this.disk, file, database, done))
+      : finished;
+  }
+
+  #verdict(
+    ask: (done: (verdict: SnapshotVerdict) => void) => void,
+  ): Promise<Exclude<SnapshotVerdict, { type: "failed" }>> {
+    return new Promise((resolve, reject) =>
+      ask((verdict) => (verdict.type === "failed" ? reject(new DiskRefusal(verdict.failure)) : resolve(verdict))),
+    );
+  }
+
+  async #replay(
+    database: Database,
+    { digest }: Extract<SnapshotVerdict, { type: "whole" }>,
+    limit: Zxid,
+    unusable: readonly Zxid[],
+    report: (report: Report) => void,
+  ): Promise<void> {
+    const logs = await this.logs();
+    if (logsFrom(logs, limit).length === 0) return;
+    return new Promise((resolve, reject) => {
+      new LogReplay({
+        disk: this.disk,
+        database,
+        logs,
+        limit,
+        unusable,
+        digest,
+        committed: null,
+        replayed: () => {},
+        report,
+        // A torn end of the log is left unchanged, since this directory may belong to a server.
+        done: () => resolve(),
+        refused: (failure) => reject(new Refusal(failure.message)),
+        failed: (failure) => reject(new DiskRefusal(failure)),
+      }).start();
+    });
+  }
+}
+
+/**
+ * A snapshot is written while txns are applied. If it contains txns after the limit, it cannot be used, because they
+ * cannot be removed from it.
+ */
+function beyond({ digest }: { digest: { zxid: Zxid } | null }, database: Database, limit: Zxid): string | null {
+  const upTo = digest?.zxid ?? newestChange(database.tree);
+  return upTo > limit ? `it shows txns up to ${formatZxid(upTo)}` : null;
+}

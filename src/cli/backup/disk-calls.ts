@@ -1,0 +1,51 @@
+/** Promise versions of storage's file operations, for tools that run sequentially. They reject with a Refusal. */
+import type { DiskArea } from "../../common/io/disk-io.ts";
+import type { DiskClient } from "../../server/persistence/disk-client.ts";
+import type { StorageFailure } from "../../server/persistence/storage-facts.ts";
+import { DiskRefusal } from "./refusal.ts";
+
+/** For operations without a result. */
+export function done(call: (done: (failure: StorageFailure | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) =>
+    call((failure) => (failure === null ? resolve() : reject(new DiskRefusal(failure)))),
+  );
+}
+
+/** Returns fewer bytes than requested only at the end of the file. */
+export function read(disk: DiskClient, area: DiskArea, file: string, offset: number, length: number): Promise<Buffer> {
+  return new Promise((resolve, reject) =>
+    disk.read(area, file, offset, length, (failure, bytes) =>
+      failure === null ? resolve(bytes) : reject(new DiskRefusal(failure)),
+    ),
+  );
+}
+
+export function write(disk: DiskClient, area: DiskArea, file: string, offset: number, bytes: Buffer): Promise<void> {
+  return done((written) => disk.write(area, file, offset, [bytes], { sync: true }, written));
+}
+
+const CHUNK_BYTES = 2 ** 20;
+
+export interface FileCopy {
+  readonly from: DiskClient;
+  readonly to: DiskClient;
+  readonly area: DiskArea;
+  readonly name: string;
+  /** Name of the copy; default: the same name. */
+  readonly as?: string;
+  /** Called with all bytes, in order. */
+  readonly transient?: (bytes: Buffer) => void;
+}
+
+/** Overwrites an existing file with that name. */
+export async function copyFile({ from, to, area, name, as = name, transient = () => {} }: FileCopy): Promise<void> {
+  await done((removed) => to.remove(area, as, removed));
+  let offset = 0;
+  let bytes: Buffer;
+  do {
+    bytes = await read(from, area, name, offset, CHUNK_BYTES);
+    transient(bytes);
+    if (bytes.length > 0 || offset === 0) await write(to, area, as, offset, bytes);
+    offset += bytes.length;
+  } while (bytes.length === CHUNK_BYTES);
+}

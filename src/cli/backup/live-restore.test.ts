@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { lookInto } from "../../../model-tests/support/data-directories.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import { connect } from "../../client/connect.ts";
+import { TestEnsemble } from "../../testing/ensemble.ts";
+import { carryOut, compareWithLive } from "./live-restore.ts";
+
+const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];
+
+test("a subtree is restored into a running ensemble, with ACLs, containers and sequence counters", async () => {
+  await using ensemble = await TestEnsemble.start({ tree: { "/app": "1", "/app/a": "a", "/other": "o" } });
+  await using zk = connect(ensemble.connectString);
+  await zk.create("/app/jobs");
+  for (let i = 0; i < 5; i++) await zk.create("/app/jobs/job-", null, { sequential: true });
+  await zk.delete("/app/jobs/job-0000000001");
+  await zk.create("/app/locked", "x", { acl: READ_ONLY });
+  await zk.create("/app/box", null, { container: true });
+  await zk.create("/app/mine", null, { ephemeral: true });
+  const { czxid } = (await zk.create2("/marker")).stat;
+  const disk = ensemble.snapshot().disks[0]!;
+
+  await zk.multi(["0", "2", "3", "4"].map((number) => ({ type: "delete", path: `/app/jobs/job-000000000${number}` })));
+  await zk.delete("/app/jobs");
+  await zk.delete("/app/box");
+  await zk.setData("/app/a", "b");
+  await zk.create("/app/new");
+  await zk.create("/app/new/child");
+  await zk.setData("/other", "p");
+
+  const { tree } = (await lookInto(disk).treeAt(czxid as Zxid)).database;
+  const changes = await compareWithLive(tree, "/app", zk);
+  expect(changes.created.map((node) => tree.path(node)).sort()).toEqual([
+    "/app/box",
+    "/app/jobs",
+    "/app/jobs/job-0000000000",
+    "/app/jobs/job-0000000002",
+    "/app/jobs/job-0000000003",
+    "/app/jobs/job-0000000004",
+  ]);
+  expect(changes.dataSet.map((node) => tree.path(node))).toEqual(["/app/a"]);
+  expect(changes).toMatchObject({ aclSet: [], deleted: ["/app/new/child", "/app/new"], ephemerals: 1 });
+  await carryOut(changes, tree, zk);
+
+  expect(await compareWithLive(tree, "/app", zk)).toEqual({
+    created: [],
+    dataSet: [],
+    aclSet: [],
+    deleted: [],
+    counters: [],
+    ephemerals: 1,
+  });
+  expect(await zk.create("/app/jobs/job-", null, { sequential: true })).toBe("/app/jobs/job-0000000005");
+  expect((await zk.getData("/app/a")).data?.toString()).toBe("a");
+  expect((await zk.getData("/other")).data?.toString()).toBe("p");
+});
+
+test("if ACLs deny a restore, the message names the node", async () => {
+  await using ensemble = await TestEnsemble.start({ tree: { "/a": "1" } });
+  await using zk = connect(ensemble.connectString);
+  const { mzxid } = (await zk.exists("/a"))!;
+  const disk = ensemble.snapshot().disks[0]!;
+  await zk.setData("/a", "2");
+  await zk.setAcl("/a", READ_ONLY);
+  const { tree } = (await lookInto(disk).treeAt(mzxid)).database;
+  await expect(compareWithLive(tree, "/a", zk).then((changes) => carryOut(changes, tree, zk))).rejects.toThrow(
+    "This client has no permission for",
+  );
+});

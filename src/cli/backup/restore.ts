@@ -1,0 +1,52 @@
+/**
+ * Creates the data directory of a new ensemble from an earlier state of the tree: one snapshot and the epoch files. The
+ * state becomes the initial history of an epoch after all those in the backup, so the same backup can be continued; it
+ * then contains both histories in sequence.
+ */
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { Environment } from "../../common/io/environment.ts";
+import { beginHistory } from "../../server/persistence/new-history.ts";
+import type { Database } from "../../server/tree/database.ts";
+import { nodesBelow } from "../../server/tree/walk.ts";
+import type { DataDirectory } from "./data-directory.ts";
+import { done } from "./disk-calls.ts";
+import { isWithin } from "./nodes.ts";
+import { Refusal } from "./refusal.ts";
+
+export interface RestoreOptions {
+  /** The tree to write; it is modified. */
+  readonly database: Database;
+  /** Restores only this node, everything below it, and its ancestors. */
+  readonly subtree: string;
+  /** The beginning of the new history, from `firstZxidAfter`. */
+  readonly zxid: Zxid;
+  /** Must contain neither logs nor snapshots. */
+  readonly target: DataDirectory;
+  readonly environment: Environment;
+}
+
+/** @throws Refusal */
+export async function writeNewDirectory({
+  database,
+  subtree,
+  zxid,
+  target,
+  environment,
+}: RestoreOptions): Promise<void> {
+  const [file] = [...(await target.logs()), ...(await target.snapshots())];
+  if (file !== undefined) throw new Refusal(`The target directory is not empty: it contains ${file.name}.`);
+  keepOnly(database, subtree);
+  await done((written) => beginHistory({ disk: target.disk, database, zxid, environment, done: written }));
+}
+
+function keepOnly({ tree, edits }: Database, subtree: string): void {
+  if (subtree === "/") return;
+  if (tree.get(subtree) === undefined) throw new Refusal(`There was no node ${subtree} at that moment.`);
+  const paths = [...nodesBelow(tree, tree.root)].map((node) => tree.path(node));
+  // Children before their parents.
+  for (const path of paths.reverse()) {
+    const stays = isWithin(path, subtree) || isWithin(subtree, path) || isWithin(path, "/zookeeper");
+    // With zxid 0, the deletion leaves no trace in the parent.
+    if (!stays) edits.delete(path, 0);
+  }
+}

@@ -1,0 +1,107 @@
+/** Describes the changes of a txn, node by node. */
+import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
+import { errorName } from "../../common/protocol/error-codes.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { isSessionMove } from "../../common/protocol/session-move.ts";
+import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
+
+export interface NodeChange {
+  readonly action: "created" | "changed" | "deleted" | "ACL set";
+  readonly path: string;
+  /** "12 bytes "hello"", "version 3". */
+  readonly details: string;
+  /** Only for a created node. */
+  readonly isEphemeral?: boolean;
+}
+
+const MAX_SHOWN_BYTES = 40;
+
+/** Empty for txns that change no node, such as failed requests and new sessions. */
+export function changesOf({ body }: Txn): readonly NodeChange[] {
+  if (body.type !== OpCode.multi) return changeOf(body);
+  const failed = body.txns.some((sub) => sub.type === OpCode.error);
+  return failed ? [] : body.txns.flatMap((sub) => changeOf(sub));
+}
+
+/** One line for the whole txn. */
+export function describeTxn(txn: Txn): string {
+  const { body } = txn;
+  if (body.type === OpCode.createSession) return `session begins, timeout ${body.timeOut} ms`;
+  if (isSessionMove(txn)) return "session moves to a new connection";
+  if (body.type === OpCode.error) return `failed with ${errorName(body.err)}`;
+  const changes = changesOf(txn).map(
+    ({ action, path, details }) => `${action} ${path}${details === "" ? "" : ` (${details})`}`,
+  );
+  if (body.type === OpCode.closeSession) return ["session ends", ...changes].join("; ");
+  return changes.length === 0 ? "multi that failed" : changes.join("; ");
+}
+
+function changeOf(body: TxnBody): readonly NodeChange[] {
+  switch (body.type) {
+    case OpCode.create:
+    case OpCode.create2: {
+      const kind = body.ephemeral ? "ephemeral, " : "";
+      return [
+        { action: "created", path: body.path, details: `${kind}${dataText(body.data)}`, isEphemeral: body.ephemeral },
+      ];
+    }
+    case OpCode.createContainer:
+      return [{ action: "created", path: body.path, details: `container, ${dataText(body.data)}` }];
+    case OpCode.createTTL:
+      return [{ action: "created", path: body.path, details: `TTL ${body.ttl} ms, ${dataText(body.data)}` }];
+    case OpCode.delete:
+    case OpCode.deleteContainer:
+      return [{ action: "deleted", path: body.path, details: "" }];
+    case OpCode.setData:
+    case OpCode.reconfig:
+      return [{ action: "changed", path: body.path, details: `version ${body.version}, ${dataText(body.data)}` }];
+    case OpCode.setACL:
+      return [{ action: "ACL set", path: body.path, details: aclText(body.acl) }];
+    case OpCode.closeSession:
+      return (body.paths ?? []).map((path) => ({ action: "deleted", path, details: "its session ended" }));
+    default:
+      return [];
+  }
+}
+
+export function dataText(data: Buffer | null): string {
+  if (data === null) return "no data";
+  const text = data.toString("utf8", 0, MAX_SHOWN_BYTES);
+  const isText = data.length > 0 && !/[\p{Cc}\ufffd]/u.test(text);
+  return `${data.length} bytes${isText ? ` ${JSON.stringify(text)}${data.length > MAX_SHOWN_BYTES ? "…" : ""}` : ""}`;
+}
+
+/** The format of zkCli: `world:anyone:cdrwa`. */
+export function aclText(acl: readonly Acl[]): string {
+  return acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${permsText(perms)}`).join(",");
+}
+
+function permsText(perms: number): string {
+  return [..."rwcda"].filter((_, bit) => (perms & (1 << bit)) !== 0).join("");
+}
+
+/**
+ * Follows one node through successive txns. The end of a session deletes its ephemeral nodes, whether the txn lists
+ * them or not.
+ */
+export class NodeStory {
+  readonly #path: string;
+  #owner: SessionId | null = null;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** The changes of this node by the txn. */
+  changes(txn: Txn): readonly NodeChange[] {
+    const own = changesOf(txn).filter(({ path }) => path === this.#path);
+    const isOwners = txn.type === OpCode.closeSession && txn.sessionId === this.#owner;
+    const all: readonly NodeChange[] =
+      isOwners && own.length === 0 ? [{ action: "deleted", path: this.#path, details: "its session ended" }] : own;
+    for (const { action, isEphemeral } of all) {
+      if (action === "created") this.#owner = isEphemeral === true ? txn.sessionId : null;
+      if (action === "deleted") this.#owner = null;
+    }
+    return all;
+  }
+}

@@ -1,0 +1,82 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { explainCommand } from "./command.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "zoetrope-explain-"));
+let out = "";
+let error = "";
+
+beforeEach(() => {
+  out = "";
+  error = "";
+  vi.spyOn(process.stdout, "write").mockImplementation((text) => {
+    out += String(text);
+    return true;
+  });
+  vi.spyOn(process.stderr, "write").mockImplementation((text) => {
+    error += String(text);
+    return true;
+  });
+});
+afterEach(() => vi.restoreAllMocks());
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const HEADER =
+  '[1,"server",{"format":1,"self":1,"standalone":false,"kind":"participant","forceSync":true,"beganMs":1000,"quorum":{"voters":[1,2,3]}}]\n';
+const file = (name: string, text: string): string => {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+};
+
+test("missing traces are listed, and an incomplete last line is accepted", async () => {
+  expect(await explainCommand([file("one", `${HEADER}[2,"step","peer","rec`)])).toBe(0);
+  expect(out).toBe(
+    "None of these servers has led.\nThe traces or logs of servers 2, 3 are missing, so some causes may be unknown.\n",
+  );
+});
+
+test.for([
+  [[], "No file is given."],
+  [["--loud", "x"], "Unknown option '--loud'"],
+  [["/no/such/file"], "/no/such/file cannot be read: ENOENT"],
+] as const)("%j is reported in one sentence with exit code 2", async ([args, sentence]) => {
+  expect(await explainCommand(args)).toBe(2);
+  expect(error).toContain(sentence);
+});
+
+test("a file with an invalid line is named with its line number", async () => {
+  const wrong = file("wrong", `${HEADER}[2,"step",]\n`);
+  expect(await explainCommand([wrong])).toBe(2);
+  expect(error).toBe(`${wrong} cannot be read: line 2 is not of a trace\n`);
+  expect(await explainCommand([file("empty", "")])).toBe(2);
+});
+
+const recorded = (name: string): string => fileURLToPath(new URL(`./fixtures/${name}.log`, import.meta.url));
+
+test("logs are recognised and combined with a trace in the order of time", async () => {
+  const trace = file("trace", HEADER.replace('"beganMs":1000', `"beganMs":${Date.parse("2026-12-24T13:03:10Z")}`));
+  expect(await explainCommand([trace, recorded("zoetrope-outages-2"), recorded("zoetrope-outages-3")])).toBe(0);
+  const lines = out.trimEnd().split("\n");
+  expect(lines).toContain("2026-12-24T13:03:42.919Z  No leader for 3.0 s: server 2, the leader, was paused.");
+  expect(lines).toEqual([...lines].sort());
+});
+
+test("--json prints one object per finding", async () => {
+  expect(await explainCommand(["--json", recorded("apache-troubles-2")])).toBe(0);
+  const findings = out
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line) as object);
+  expect(findings).toContainEqual(
+    expect.objectContaining({ kind: "full disk", server: 2, text: "The disk of server 2 is full." }),
+  );
+});
+
+test("a file that is neither a trace nor a log is named", async () => {
+  const other = file("other", "Dear diary,\n2026-12-24 10:00:00,000 nothing happened\n");
+  expect(await explainCommand([other, recorded("apache-outages-1")])).toBe(2);
+  expect(error).toBe(`${other} cannot be read: it is neither a trace nor a log of Zoetrope or Apache ZooKeeper\n`);
+});

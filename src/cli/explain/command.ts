@@ -1,0 +1,161 @@
+/** `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers and reports incidents with their causes. */
+
+import { createReadStream, writeFileSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { parseArgs } from "node:util";
+import { escapeControls } from "../../common/escape-controls.ts";
+import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
+import { type Life, LifeReader } from "../../common/incidents/lives.ts";
+import { type Note, noteSentence } from "../../common/incidents/notes.ts";
+import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
+import { sentenceOf } from "../../common/incidents/sentences.ts";
+import { builtFile } from "../../host/http/built-file.ts";
+import { leaderlessOf } from "./leaderless.ts";
+import { joinLogs, LogReader } from "./log-reader.ts";
+
+const HELP = `Usage: zoetrope explain [--json | --page PAGE] FILE…
+
+  Shows when an ensemble had no leader, which servers were unavailable, and why: a server was killed, stopped, paused, removed
+  from the list of servers or disconnected from the others, or its disk failed. Logs also show who led, slow and full
+  disks, expired sessions and refused connections. If the files do not show the cause, the report says so.
+
+  FILE    a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, written with
+          zoetrope.traceFile=FILE in its zoo.cfg. Traces show more causes than logs. Give the files of all servers to
+          find all causes. Apache's logs contain no time zone; their times are read as UTC.
+  --json  one JSON object per line for each incident
+  --page  also writes a web page, PAGE, that plays the steps in the traces or logs
+`;
+
+export async function explainCommand(args: readonly string[]): Promise<number> {
+  let options: ReturnType<typeof parse>;
+  try {
+    options = parse(args);
+  } catch (error) {
+    return complain(`${(error as Error).message}\n\n${HELP}`);
+  }
+  const { files, page, json, help } = options;
+  if (help) return print(HELP);
+  if (files.length === 0) return complain(`No file is given.\n\n${HELP}`);
+  const traced: Life[] = [];
+  const logs: LogReader[] = [];
+  for (const file of files) {
+    try {
+      const reader = await read(file);
+      if (reader instanceof LogReader) logs.push(reader);
+      else traced.push(...reader.lives);
+    } catch (error) {
+      return complain(`${file} cannot be read: ${(error as Error).message}\n`);
+    }
+  }
+  const logged = joinLogs(logs);
+  // If there are a trace and a log of the same server, the trace is used, because it contains more.
+  const lives = [...traced, ...logged.lives.filter(({ server }) => !traced.some((life) => life.server === server))];
+  if (lives.length === 0 && logged.notes.length === 0)
+    return complain(`No trace or log of a server is in ${files.join(", ")}.\n`);
+  const incidents = incidentsOf(lives);
+  const notes = [...logged.notes, ...leaderlessOf(lives, incidents)];
+  if (page !== undefined) {
+    const problem = writePage(page, recordingOf(lives, incidents, notes));
+    if (problem !== null) return complain(problem);
+  }
+  return print(json ? jsonLines(incidents, notes) : reportText(incidents, notes, lives));
+}
+
+function parse(args: readonly string[]) {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      json: { type: "boolean", default: false },
+      page: { type: "string" },
+      help: { type: "boolean", short: "h", default: false },
+    },
+  });
+  return { ...values, files: positionals };
+}
+
+/** Writes the live page with the recording in it. @returns an error message, or null */
+function writePage(file: string, recording: Recording): string | null {
+  const page = builtFile("live.html");
+  if (page === null) return "The page is not built: npm run build builds it.\n";
+  const data = JSON.stringify(recording).replaceAll("<", "\\u003c");
+  const element = `<script type="application/json" id="recording">${data}</script>`;
+  try {
+    // The page's own script contains patterns such as $&, which a replacement text would expand.
+    writeFileSync(
+      file,
+      page.replace("<body>", () => `<body>\n${element}`),
+      // The page contains what the logs and traces contain.
+      { mode: 0o600 },
+    );
+    return null;
+  } catch (error) {
+    return `${file} cannot be written: ${(error as Error).message}\n`;
+  }
+}
+
+/** Recognises a trace or a log by its first line. */
+async function read(file: string): Promise<LifeReader | LogReader> {
+  let reader: LifeReader | LogReader | null = null;
+  let number = 0;
+  for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })) {
+    number++;
+    reader ??= /^\[\d+,"/.test(line) ? new LifeReader() : new LogReader();
+    try {
+      reader.line(line);
+    } catch (error) {
+      if (reader instanceof LogReader) throw error;
+      // The last line can be incomplete if the server was killed.
+      if (line.endsWith("]")) throw new Error(`line ${number} is not of a trace`);
+    }
+  }
+  if (reader instanceof LogReader && !reader.isLog)
+    throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
+  return reader ?? new LogReader();
+}
+
+interface Finding {
+  readonly fromMs: number;
+  readonly text: string;
+}
+
+/** Incidents and notes by time. */
+function findingsOf(incidents: readonly Incident[], notes: readonly Note[]): Finding[] {
+  return [
+    ...incidents.map((incident) => ({ ...incident, text: sentenceOf(incident) })),
+    ...notes.map((note) => ({ ...note, text: noteSentence(note) })),
+  ].sort((a, b) => a.fromMs - b.fromMs);
+}
+
+function reportText(incidents: readonly Incident[], notes: readonly Note[], lives: readonly Life[]): string {
+  const servers = [...new Set(lives.map(({ server }) => server))].sort((a, b) => a - b);
+  const missing = [...new Set(lives.flatMap(({ voters }) => voters))].filter((id) => !servers.includes(id));
+  const lines = findingsOf(incidents, notes).map(({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`);
+  if (incidents.length === 0) {
+    const led = lives.some(({ steps }) => steps.some(({ to }) => to === "leading.broadcast"));
+    if (led && missing.length === 0)
+      lines.push(
+        lines.length === 0 ? "Nothing happened: the ensemble kept its leader." : "The ensemble kept its leader.",
+      );
+    else if (!led && servers.some((server) => server !== 0)) lines.push("None of these servers has led.");
+  }
+  if (missing.length > 0)
+    lines.push(`The traces or logs of servers ${missing.join(", ")} are missing, so some causes may be unknown.`);
+  return `${lines.map(escapeControls).join("\n")}\n`;
+}
+
+function jsonLines(incidents: readonly Incident[], notes: readonly Note[]): string {
+  return findingsOf(incidents, notes)
+    .map((finding) => `${escapeControls(JSON.stringify(finding))}\n`)
+    .join("");
+}
+
+function print(text: string): number {
+  process.stdout.write(text);
+  return 0;
+}
+
+function complain(text: string): number {
+  process.stderr.write(text);
+  return 2;
+}

@@ -1,0 +1,161 @@
+/**
+ * What a log tells about one server, as steps of the same charts that a trace contains. Logs say less than traces: only
+ * who led or followed, when that ended, and which learners a leader had.
+ */
+import type { Step } from "../../common/incidents/chart-history.ts";
+import type { Life } from "../../common/incidents/lives.ts";
+import { type Note, NoteBook } from "../../common/incidents/notes.ts";
+
+export type Role = "leading" | "following" | "observing";
+
+/** Maximum number of steps and processes kept per file and server, so that memory is bounded; the latest are kept. */
+const MOST_KEPT = 20_000;
+
+/** The state before the first step of a log that begins while the process is running. */
+export const UNKNOWN_STATE = "";
+
+/** The log does not show the states between two roles; this one takes the longest. */
+const WITHOUT_ROLE = "looking.voting";
+
+export interface LogLife extends Life {
+  voters: number[];
+  brokenOff: Life["brokenOff"];
+  /** False if the log begins while the process is running, for example after a rotation. */
+  readonly hasStart: boolean;
+}
+
+export class LogRecord {
+  /** Server id; 0 while it is unknown, and for a standalone server. */
+  server: number;
+  /** How the previous process ended, if this start has no shutdown before it. */
+  readonly unannounced: "killed" | "ended";
+  readonly #lives: LogLife[] = [];
+  readonly #notes = new NoteBook();
+  /** null: neither leads nor follows; undefined: unknown, because the log begins while the process is running. */
+  #role: Role | null | undefined;
+  /** Number of steps and processes. */
+  #kept = 0;
+
+  constructor(server: number, unannounced: "killed" | "ended") {
+    this.server = server;
+    this.unannounced = unannounced;
+  }
+
+  get lives(): readonly LogLife[] {
+    const { server } = this;
+    return this.#lives.map((life) => ({ ...life, server, steps: life.steps.map((step) => ({ ...step, server })) }));
+  }
+
+  get notes(): readonly Note[] {
+    return this.#notes.notes.map((note) => ({ ...note, server: this.server }));
+  }
+
+  get role(): Role | null | undefined {
+    return this.#role;
+  }
+
+  starts(atMs: number, voters: readonly number[]): void {
+    const previous = this.#lives.at(-1);
+    if (previous !== undefined) previous.brokenOff = this.unannounced;
+    this.#role = null;
+    this.#begin(atMs, true).voters.push(...voters);
+    const after = previous?.stopped ? "stopped" : this.unannounced;
+    this.#notes.add({ kind: "starts", server: this.server, fromMs: atMs, ...(previous && { after }) });
+  }
+
+  /** The server was asked to stop. */
+  stops(atMs: number): void {
+    this.#life(atMs).stopped = true;
+    this.note("stops", atMs);
+  }
+
+  serves(atMs: number, role: Role, epoch: number | null): void {
+    if (this.#role === role) return;
+    this.#step(atMs, "peer", `${role}.synchronization`, `${role}.broadcast`, { type: "SERVING", epoch });
+    this.#role = role;
+    this.voter(atMs, role === "observing" ? [] : [this.server]);
+    if (role === "leading" && epoch !== null) this.note("leads", atMs, { value: epoch });
+  }
+
+  /** The server stops leading or following because of this event. */
+  roleEnds(atMs: number, event: Step["event"]): void {
+    if (this.#role === null) return;
+    const from = this.#role === undefined ? UNKNOWN_STATE : `${this.#role}.broadcast`;
+    this.#step(atMs, "peer", from, WITHOUT_ROLE, event);
+    this.#role = null;
+  }
+
+  learnerJoined(atMs: number, sid: number): void {
+    this.#step(atMs, `learner.${sid}`, "synchronizing", "streaming", { type: "FOLLOWERINFO", sid });
+  }
+
+  learnerLeft(atMs: number, sid: number, isSilent: boolean): void {
+    const type = isSilent ? "LEARNER_SILENT" : "LINK_CLOSED";
+    this.#step(atMs, `learner.${sid}`, "streaming", "closed", { type });
+  }
+
+  /** The list of servers has changed. */
+  votersChanged(atMs: number, voters: readonly number[]): void {
+    const state = this.#role ? `${this.#role}.broadcast` : UNKNOWN_STATE;
+    this.#step(atMs, "peer", state, state, { type: "MEMBERSHIP_CHANGED", quorum: { voters } });
+    this.voter(atMs, voters);
+  }
+
+  /** Whether the server is an observer, as far as the log shows. */
+  isObserver(): boolean {
+    const voters = this.#lives.at(-1)?.voters ?? [];
+    return voters.length > 0 && !voters.includes(this.server);
+  }
+
+  /** Servers that take part in elections, as far as the log names them. */
+  voter(atMs: number, ids: readonly number[]): void {
+    const { voters } = this.#life(atMs);
+    for (const id of ids) if (!voters.includes(id)) voters.push(id);
+  }
+
+  note(
+    kind: Parameters<NoteBook["add"]>[0]["kind"],
+    fromMs: number,
+    more: { readonly count?: number; readonly value?: number } = {},
+  ): void {
+    this.#notes.add({ kind, server: this.server, fromMs, ...more });
+  }
+
+  #step(atMs: number, chart: string, from: string, to: string, event: Step["event"]): void {
+    const { steps } = this.#life(atMs);
+    steps.push({ atMs, server: this.server, chart, from, to, event });
+    this.#keep();
+  }
+
+  #life(atMs: number): LogLife {
+    return this.#lives.at(-1) ?? this.#begin(atMs, false);
+  }
+
+  #begin(beganMs: number, hasStart: boolean): LogLife {
+    const life: LogLife = {
+      server: this.server,
+      beganMs,
+      voters: [],
+      steps: [],
+      stopped: false,
+      brokenOff: "log ends",
+      hasStart,
+    };
+    this.#lives.push(life);
+    this.#keep();
+    return life;
+  }
+
+  /** Counts a new step or process, and forgets the oldest half if there are too many. */
+  #keep(): void {
+    if (++this.#kept <= 2 * MOST_KEPT) return;
+    while (this.#kept > MOST_KEPT) {
+      const [oldest] = this.#lives;
+      if (oldest === undefined) return;
+      this.#kept -= oldest.steps.splice(0, this.#kept - MOST_KEPT).length;
+      if (oldest.steps.length > 0 || this.#lives.length === 1) continue;
+      this.#lives.shift();
+      this.#kept--;
+    }
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * The shell's commands against an in-memory ensemble. The expected output of quota and membership commands is that of
+ * zkCli 3.8.
+ */
+import { PassThrough, Readable } from "node:stream";
+import { expect, test } from "vitest";
+import { TestEnsemble } from "../../testing/index.ts";
+import { runCli } from "./command.ts";
+
+async function cli(ensemble: TestEnsemble, ...args: readonly string[]): Promise<string> {
+  const output = new PassThrough();
+  const said: string[] = [];
+  output.on("data", (chunk) => said.push(String(chunk)));
+  const io = { input: Readable.from([]), output, errors: output, terminal: false };
+  const exitCode = await runCli(["-server", ensemble.connectString, ...args], io);
+  const text = said
+    .join("")
+    .replace(/^Connecting to .*\n/, "")
+    .replace(/\nWATCHER::\n\n.*\n/g, "");
+  return exitCode === 0 ? text : `${text}${exitCode}`;
+}
+
+test("quotas are set and printed as in zkCli", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/q/x": "1" } });
+  expect(await cli(ensemble, "setquota", "-n", "5", "/q")).toBe("");
+  expect(await cli(ensemble, "setquota", "-B", "200", "/q")).toBe("");
+  const limits = "absolute path is /zookeeper/quota/q/zookeeper_limits\n";
+  expect(await cli(ensemble, "listquota", "/q")).toBe(
+    `${limits}Output quota for /q count=5,bytes=-1=;byteHardLimit=200;countHardLimit=-1\nOutput stat for /q count=2,bytes=1\n`,
+  );
+  expect(await cli(ensemble, "setquota", "-n", "3", "/q/x")).toBe("/q/x has a parent /q which has a quota\n1");
+  expect(await cli(ensemble, "setquota", "-n", "3", "/nope")).toBe("/nope does not exist.\n1");
+  expect(await cli(ensemble, "setquota", "-N", "1", "/q")).toBe(
+    "[Warning]: the count quota you create is less than the existing count:2\n",
+  );
+  expect(await cli(ensemble, "delquota", "-N", "/q")).toBe("");
+  expect(await cli(ensemble, "delquota", "-n", "/q")).toBe("");
+  expect(await cli(ensemble, "listquota", "/q")).toContain("count=-1,bytes=-1=;byteHardLimit=200");
+  expect(await cli(ensemble, "delquota", "/q")).toBe("");
+  expect(await cli(ensemble, "delquota", "/q")).toBe("Quota does not exist for /q\n");
+  expect(await cli(ensemble, "ls", "/zookeeper/quota")).toBe("[]\n");
+});
+
+test("the server list is printed, and invalid changes are refused", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3 });
+  expect(await cli(ensemble, "config")).toMatch(/^server\.1=s1:2888:3888:participant\n.*\nversion=0\n$/s);
+  expect(await cli(ensemble, "reconfig", "-add", "server.4=a:1:2;3")).toMatch(/KeeperErrorCode = /);
+  expect(await cli(ensemble, "reconfig", "-add", "x", "-members", "y")).toContain(
+    "Can't use -file or -members together",
+  );
+  expect(await cli(ensemble, "reconfig", "-v", "zz", "-add", "x")).toContain("-v must be followed by a long");
+});
+
+test("if a reconfig is invalid, the shell says where the reason is", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3, config: "reconfigEnabled=true\nskipACL=yes" });
+  expect(await cli(ensemble, "reconfig", "-add", "server.6=a:1:2")).toBe(
+    "If you may change the list, the leader's log says why this is refused.\nArguments are not valid : null\n1",
+  );
+});
+
+test("`tree` shows a subtree, and --json prints results for programs", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/app/config": "on\noff", "/app/workers/one": "" } });
+  expect(await cli(ensemble, "tree", "/app")).toBe(
+    ["/app", "├── config  on off", "└── workers", "    └── one", ""].join("\n"),
+  );
+  const got = JSON.parse(await cli(ensemble, "--json", "get", "/app/config")) as { data: string; stat: object };
+  expect(got).toMatchObject({ data: "on\noff", stat: { version: 0, ephemeralOwner: "0x0" } });
+  expect(JSON.parse(await cli(ensemble, "--json", "ls", "/app"))).toMatchObject({ children: ["config", "workers"] });
+  expect(JSON.parse(await cli(ensemble, "--json", "create", "/new"))).toBe("/new");
+});
+
+test("a terminal gets no control characters from a node, and a pipe gets its data unchanged", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "\u001b[2J\nb" } });
+  expect(await cli(ensemble, "get", "/a")).toBe("\u001b[2J\nb\n");
+  const output = Object.assign(new PassThrough(), { isTTY: true });
+  const io = { input: Readable.from([]), output, errors: output, terminal: false };
+  await runCli(["-server", ensemble.connectString, "get", "/a"], io);
+  expect(String(output.read())).toContain("\\u001b[2J\nb\n");
+});

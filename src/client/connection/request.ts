@@ -1,0 +1,88 @@
+/** Pending operations: the request and its promise. */
+import type { ZooKeeperError } from "../errors.ts";
+import type { Watcher, WatchKind } from "../watches.ts";
+
+type Resolve = (value: unknown) => void;
+type Reject = (error: ZooKeeperError) => void;
+
+function nobody(): void {}
+
+// Hundreds of thousands of promises are created per second, so they share one executor instead of having a closure
+// each.
+let latestResolve: Resolve = nobody;
+let latestReject: Reject = nobody;
+function capture(resolve: Resolve, reject: Reject): void {
+  latestResolve = resolve;
+  latestReject = reject;
+}
+
+export class Request {
+  readonly op: number;
+  /** The path as passed by the application; null for operations without one. */
+  readonly path: string | null;
+  /** Registered when the reply arrives. For `exists`, the reply decides the kind of watch. */
+  readonly watcher: Watcher | null;
+  readonly watchKind: WatchKind | null;
+  /** 0 until the core has accepted the request. */
+  xid = 0;
+  resolve: Resolve = nobody;
+  reject: Reject = nobody;
+
+  constructor(op: number, path: string | null, watcher: Watcher | null = null, watchKind: WatchKind | null = null) {
+    this.op = op;
+    this.path = path;
+    this.watcher = watcher;
+    this.watchKind = watchKind;
+  }
+
+  /** Creates the promise of an operation; the core's own requests have none. */
+  promise<T>(): Promise<T> {
+    const promise = new Promise<unknown>(capture);
+    this.resolve = latestResolve;
+    this.reject = latestReject;
+    return promise as Promise<T>;
+  }
+}
+
+/** Requests in the order of the calls, which is also the order of their replies. */
+export class RequestQueue {
+  /** Answered requests before `#head` are null. */
+  #items: (Request | null)[] = [];
+  #head = 0;
+
+  get length(): number {
+    return this.#items.length - this.#head;
+  }
+
+  push(request: Request): void {
+    this.#items.push(request);
+  }
+
+  /** Inserts requests before all others: setWatches must precede requests that waited for the connection. */
+  prepend(requests: readonly Request[]): void {
+    if (requests.length > 0) this.#items = [...requests, ...this.takeAll()];
+  }
+
+  first(): Request | undefined {
+    return this.#items[this.#head] ?? undefined;
+  }
+
+  shift(): void {
+    this.#items[this.#head++] = null;
+    if (this.#head === this.#items.length) {
+      this.#items.length = 0;
+      this.#head = 0;
+    } else if (this.#head >= 1024 && this.#head * 2 > this.#items.length) {
+      // Removing from the front of an array takes time proportional to its length, so it is done for many at once.
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+  }
+
+  takeAll(): Request[] {
+    const all = this.#head === 0 ? this.#items : this.#items.slice(this.#head);
+    this.#items = [];
+    this.#head = 0;
+    return all as Request[];
+  }
+}

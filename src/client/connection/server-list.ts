@@ -1,0 +1,60 @@
+/** The servers that a client tries in turn (StaticHostProvider of Apache ZooKeeper). */
+import { assert } from "../../common/assert.ts";
+import { formatAddress, type ServerAddress } from "../io.ts";
+import { shuffled } from "./connect-string.ts";
+import type { ConnectionCoreOptions } from "./connection-options.ts";
+
+export class ServerList {
+  #servers: readonly ServerAddress[] = [];
+  #next = 0;
+  readonly #random: (() => number) | null;
+
+  /** @param random shuffles the list; null keeps its order */
+  constructor(servers: readonly ServerAddress[], random: (() => number) | null) {
+    this.#random = random;
+    this.replace(servers);
+  }
+
+  get size(): number {
+    return this.#servers.length;
+  }
+
+  /** The server whose turn it is; the next call returns the one after it. */
+  next(): ServerAddress {
+    const address = this.#servers[this.#next] as ServerAddress;
+    this.#next = (this.#next + 1) % this.#servers.length;
+    return address;
+  }
+
+  /** Makes this server the next one, if it is still in the list. */
+  prefer(server: string): void {
+    const index = this.#indexOf(server);
+    if (index >= 0) this.#next = index;
+  }
+
+  /** @param server "host:port" */
+  includes(server: string): boolean {
+    return this.#indexOf(server) >= 0;
+  }
+
+  replace(servers: readonly ServerAddress[]): void {
+    assert(servers.length > 0, "A client knows at least one server.");
+    this.#servers = this.#random === null ? servers : shuffled(servers, this.#random);
+    this.#next = 0;
+  }
+
+  #indexOf(server: string): number {
+    return this.#servers.findIndex((address) => formatAddress(address) === server);
+  }
+}
+
+/**
+ * Delay in ms before the next server is tried. Full jitter, so that clients that lost a server at the same time do not
+ * reconnect at the same time.
+ */
+export function backoffMs(
+  { backoff, environment }: Pick<ConnectionCoreOptions, "backoff" | "environment">,
+  attempts: number,
+): number {
+  return Math.floor(environment.random() * Math.min(backoff.longestMs, backoff.firstMs * 2 ** attempts));
+}

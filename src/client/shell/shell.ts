@@ -1,0 +1,219 @@
+/** A shell with its connection and history, which executes command lines (ZooKeeperMain). */
+import { formatSessionId } from "../../../spec/vocabulary.ts";
+import type { ClientProtection } from "../../host/config/client-configuration.ts";
+import { type ClientPhase, connect, type SessionId, type WatchedEvent, type ZooKeeper } from "../index.ts";
+import { CliError, COMMAND_NOT_FOUND } from "./cli-error.ts";
+import { COMMANDS, type CommandScope } from "./commands.ts";
+import { parseArguments, splitLine } from "./line-syntax.ts";
+import { errorText, eventText } from "./output-format.ts";
+
+export interface ShellOptions {
+  /** TLS options and credentials. */
+  readonly protection?: ClientProtection;
+  readonly server: string;
+  readonly timeoutMs: number;
+  readonly readOnly: boolean;
+  /** Whether to print only results, as one line of JSON each. */
+  readonly json?: boolean;
+  /** Whether the shell is interactive, rather than running a single command. */
+  readonly interactive?: boolean;
+  readonly print: (text: string) => void;
+  readonly printError: (text: string) => void;
+  /** Wraps the printing of asynchronous output, such as a watch event while a prompt is shown. */
+  readonly interrupting?: (print: () => void) => void;
+}
+
+/** Commands implemented by the shell itself. */
+const OWN_COMMANDS: Readonly<Record<string, string>> = {
+  connect: "host:port",
+  help: "[command]",
+  history: "",
+  printwatches: "on|off",
+  quit: "",
+  redo: "cmdno",
+};
+
+/** ZooKeeper.States. */
+const STATE_NAMES: Readonly<Record<ClientPhase, string>> = {
+  connecting: "CONNECTING",
+  disconnected: "CONNECTING",
+  connected: "CONNECTED",
+  readOnly: "CONNECTEDREADONLY",
+  closing: "CLOSED",
+  closed: "CLOSED",
+  expired: "CLOSED",
+  authFailed: "AUTH_FAILED",
+};
+
+const HISTORY_SHOWN = 10;
+
+export class Shell {
+  readonly #options: ShellOptions;
+  readonly #history: string[] = [];
+  #zk: ZooKeeper;
+  #server: string;
+  #printWatches = true;
+  /** Set to true by `quit`. */
+  ended = false;
+  /** Exit code of the last command. */
+  exitCode = 0;
+
+  constructor(options: ShellOptions) {
+    this.#options = options;
+    this.#server = options.server;
+    this.#zk = this.#connect(options.server);
+  }
+
+  static get commandNames(): readonly string[] {
+    return [...Object.keys(COMMANDS), ...Object.keys(OWN_COMMANDS)].sort();
+  }
+
+  /** One command per line. */
+  static get commandUsages(): string {
+    return Shell.commandNames.map((name) => `\t${name} ${COMMANDS[name]?.usage ?? OWN_COMMANDS[name]}\n`).join("");
+  }
+
+  static get usage(): string {
+    return `ZooKeeper -server host:port [-timeout ms] [-r] [-waitforconnection] [-client-configuration file] cmd args\n${Shell.commandUsages}`;
+  }
+
+  get zk(): ZooKeeper {
+    return this.#zk;
+  }
+
+  /** `[zk: 127.0.0.1:2181(CONNECTED) 0] ` */
+  get prompt(): string {
+    return `[zk: ${this.#server}(${STATE_NAMES[this.#zk.state]}) ${this.#history.length}] `;
+  }
+
+  /** Executes a typed line and adds it to the history. Never rejects. */
+  async line(line: string): Promise<void> {
+    const words = splitLine(line);
+    if (words.length === 0) return;
+    // The command is added to the history only now, so that `history` lists itself last and `redo` cannot refer to
+    // itself.
+    this.#history.push(line);
+    await this.run(words);
+  }
+
+  /** Executes one command. Never rejects: errors are printed and set `exitCode`. */
+  async run(words: readonly string[]): Promise<void> {
+    try {
+      await this.#dispatch(words);
+      this.exitCode = 0;
+    } catch (error) {
+      this.exitCode = error instanceof CliError ? error.exitCode : 1;
+      this.#options.printError(`${errorText(error)}\n`);
+    }
+  }
+
+  /** Ends the session without printing its last state. */
+  async close(): Promise<void> {
+    this.#printWatches = false;
+    await this.#zk.close();
+  }
+
+  async #dispatch([name = "", ...args]: readonly string[]): Promise<void> {
+    if (Object.hasOwn(OWN_COMMANDS, name)) return this.#own(name, args);
+    const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
+    if (command === undefined) {
+      this.#options.printError(Shell.usage);
+      throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
+    }
+    if (!this.#isAlive()) {
+      this.#options.print("Not connected\n");
+      return;
+    }
+    const parsed = parseArguments(args, command.options);
+    if (parsed.words.length < command.words) throw new CliError(`${name} ${command.usage}`);
+    await command.run(this.#scope(), parsed);
+  }
+
+  async #own(name: string, args: readonly string[]): Promise<void> {
+    const { print } = this.#options;
+    switch (name) {
+      case "quit":
+        await this.#zk.close();
+        this.ended = true;
+        break;
+      case "connect":
+        if (this.#isAlive()) await this.#zk.close();
+        this.#zk = this.#connect(args[0] ?? this.#server);
+        break;
+      case "help":
+        print(args[0] === undefined ? Shell.usage : this.#help(args[0]));
+        break;
+      case "history": {
+        const last = this.#history.length - 1;
+        for (let i = Math.max(0, last - HISTORY_SHOWN); i <= last; i++) print(`${i} - ${this.#history[i]}\n`);
+        break;
+      }
+      case "printwatches":
+        if (args[0] === undefined) print(`printwatches is ${this.#printWatches ? "on" : "off"}\n`);
+        else this.#printWatches = args[0] === "on";
+        break;
+      case "redo":
+        await this.#redo(args[0]);
+    }
+  }
+
+  async #redo(number: string | undefined): Promise<void> {
+    if (number === undefined) return;
+    const own = this.#history.length - 1;
+    const index = Number(number);
+    const line = this.#history[index];
+    if (!Number.isInteger(index) || index >= own || line === undefined) {
+      throw new CliError("Command index out of range");
+    }
+    const words = splitLine(line);
+    if (words[0] === "redo") throw new CliError("No redoing redos");
+    this.#history[own] = line;
+    await this.#dispatch(words);
+  }
+
+  #help(name: string): string {
+    const usage = COMMANDS[name]?.usage ?? OWN_COMMANDS[name];
+    if (usage === undefined) throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
+    return `${name} ${usage}\n`;
+  }
+
+  #connect(server: string): ZooKeeper {
+    const { timeoutMs, readOnly, protection } = this.#options;
+    const zk = connect(server, { timeoutMs, readOnly, ...protection });
+    this.#server = server;
+    zk.onState((state) => this.#event({ type: "None", state, path: null }));
+    return zk;
+  }
+
+  #event(event: WatchedEvent): void {
+    if (!this.#printWatches || this.#options.json === true) return;
+    const print = (): void => this.#options.print(eventText(event));
+    if (this.#options.interrupting === undefined) print();
+    else this.#options.interrupting(print);
+  }
+
+  #isAlive(): boolean {
+    return STATE_NAMES[this.#zk.state].startsWith("CONNECT");
+  }
+
+  #scope(): CommandScope {
+    const { print, printError, json = false, interactive = false } = this.#options;
+    return {
+      zk: this.#zk,
+      json,
+      interactive,
+      show: (value, text) => print(json ? `${JSON.stringify(value, plain)}\n` : text()),
+      watcher: (event) => {
+        // The session itself reports its end once, so the watcher ignores that event.
+        if (event.type !== "None") this.#event(event);
+      },
+      print,
+      complain: (line) => printError(`${line}\n`),
+    };
+  }
+}
+
+/** Session ids exceed the precision of JSON numbers, so they become strings. */
+function plain(_: string, value: unknown): unknown {
+  return typeof value === "bigint" ? formatSessionId(value as SessionId) : value;
+}

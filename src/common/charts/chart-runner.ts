@@ -1,0 +1,249 @@
+/**
+ * A running chart: a snapshot that is changed by events and whose effects are returned as data. It has no actor and no
+ * clock.
+ *
+ * Order within a step: the interpreter computes the next snapshot and the actions; the snapshot becomes the current
+ * one; `onTransition` is called; then effects and timers are performed in the chart's order, so their code sees the new
+ * state. If an effect leads to another event for the same chart, that event waits until all effects of this step have
+ * been performed (run to completion).
+ */
+import type {
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  ContextFrom,
+  EventFromLogic,
+  EventObject,
+  InputFrom,
+  SnapshotFrom,
+  StateMachine,
+} from "xstate";
+import type { HotParams } from "../../../spec/chart-actions.ts";
+import { assert } from "../assert.ts";
+import { type ChartAction, initialStep, type Step, step } from "./chart-step.ts";
+import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
+import { type Configuration, compileHotTable, type HotTable } from "./hot-table.ts";
+
+export interface ChartOptions<M extends AnyStateMachine, TEffect> {
+  /** Prefix of timer ids, unique within the server: "peer", "learner.3". */
+  readonly name: string;
+  readonly input?: InputFrom<M>;
+  perform(effect: TEffect): void;
+  /** Functions for the chart's hot events, by the names that its states use (type it as `HandlersOf`). */
+  readonly handlers?: object;
+  /**
+   * Sets (milliseconds) or clears (null) a timer. When it expires, call `fire(id)`. Ids are `${name}:${xstate's id}`.
+   */
+  timer(id: string, delayMs: number | null): void;
+  /**
+   * Called for an event that no active state handles or that came after the final state: counted, logged, asserted in
+   * tests.
+   */
+  unexpected(state: string, event: string): void;
+}
+
+/** Type of the chart's `effect` actions, as declared in its `setup` (see spec/chart-actions.ts). */
+export type EffectOf<M extends AnyStateMachine> = Single<EffectParams<ActionsOf<M>>>;
+
+// biome-ignore format: one line per fact
+type ActionsOf<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer _D, infer _V,
+  infer _T, infer _I, infer _O, infer _Em, infer _M, infer _S, infer _TM> ? TAction : never;
+type EffectParams<A> = A extends { type: "effect"; params: infer P } ? P : never;
+type Single<P> = P extends readonly (infer E)[] ? E : P;
+
+/** `Functions`: signature of the handlers by hot event. */
+export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Functions = object> {
+  /**
+   * The functions for hot events in the current state. This is one property read per event; undefined: send the event
+   * to the chart.
+   */
+  hot: HotFunctions<Functions> = {};
+
+  /** Trace hook, called for every step before its effects are performed. */
+  onTransition?: (from: string, event: EventObject, to: string) => void;
+
+  readonly name: string;
+  readonly #machine: M;
+  readonly #options: ChartOptions<M, TEffect>;
+  readonly #table: HotTable;
+  /** Handlers by configuration, compiled when it is first entered. */
+  readonly #functions = new Map<Configuration, HotFunctions<Functions>>();
+  /** Running timers with the events that they send. */
+  readonly #armed = new Map<string, EventObject>();
+  readonly #waiting: EventFromLogic<M>[] = [];
+  #snapshot: AnyMachineSnapshot | undefined;
+  #configuration: Configuration = NOT_STARTED;
+  #stepping = false;
+
+  constructor(machine: M, options: ChartOptions<M, TEffect>) {
+    this.name = options.name;
+    this.#machine = machine;
+    this.#options = options;
+    this.#table = compileHotTable(machine);
+  }
+
+  /** Enters the initial state and performs its entry actions. */
+  start(): void {
+    assert(this.#snapshot === undefined, `Chart ${this.name} starts once.`);
+    this.#stepping = true;
+    try {
+      const { input } = this.#options;
+      // The same as xstate's own first event, so that a trace can be replayed from the start.
+      this.#arrive({ type: "xstate.init", input } as EventObject, initialStep(this.#machine, input));
+      this.#drain();
+    } finally {
+      this.#stepping = false;
+    }
+  }
+
+  /** Processes a chart event. Hot events must not be sent here; look them up in `hot` first. */
+  send(event: EventFromLogic<M>): void {
+    if (this.#stepping) {
+      this.#waiting.push(event);
+      return;
+    }
+    this.#stepping = true;
+    try {
+      this.#step(event);
+      this.#drain();
+    } finally {
+      this.#stepping = false;
+    }
+  }
+
+  /** Called when a timer expired. Ignores timers that were cleared or replaced, and ids of other charts. */
+  fire(timerId: string): void {
+    assert(!this.#stepping, "Timers go off between steps.");
+    const event = this.#armed.get(timerId);
+    if (event === undefined) return;
+    this.#armed.delete(timerId);
+    this.send(event as EventFromLogic<M>);
+  }
+
+  get snapshot(): SnapshotFrom<M> {
+    assert(this.#snapshot !== undefined, `Chart ${this.name} has started.`);
+    return this.#snapshot as SnapshotFrom<M>;
+  }
+
+  get context(): ContextFrom<M> {
+    assert(this.#snapshot !== undefined, `Chart ${this.name} has started.`);
+    return this.#snapshot.context;
+  }
+
+  /**
+   * "following.discovery.connecting"; the leaves of parallel states in document order, joined by a comma; "" before the
+   * start.
+   */
+  get state(): string {
+    return this.#configuration.path;
+  }
+
+  /** Description of the innermost active state that has one. */
+  get description(): string {
+    let innermost: { readonly path: readonly string[]; readonly description?: string | undefined } | undefined;
+    for (const node of this.#snapshot?._nodes ?? [])
+      if (node.description !== undefined && node.path.length >= (innermost?.path.length ?? 0)) innermost = node;
+    return innermost?.description ?? "";
+  }
+
+  /** Whether the chart has reached its final state and ignores further events. */
+  get done(): boolean {
+    return this.#snapshot !== undefined && this.#snapshot.status !== "active";
+  }
+
+  /** Whether the state with this dotted path is active, as a leaf or as an ancestor of one. */
+  matches(path: string): boolean {
+    return this.#configuration.active.has(path);
+  }
+
+  #functionsOf(configuration: Configuration): HotFunctions<Functions> {
+    let functions = this.#functions.get(configuration);
+    if (functions === undefined) {
+      functions = functionsIn<Functions>(configuration, (this.#options.handlers ?? {}) as Record<string, unknown>);
+      this.#functions.set(configuration, functions);
+    }
+    return functions;
+  }
+
+  #step(event: EventFromLogic<M>): void {
+    const snapshot = this.#snapshot;
+    assert(snapshot !== undefined, `Chart ${this.name} has started.`);
+    const { type } = event as EventObject;
+    if (snapshot.status !== "active" || !this.#configuration.lists(type)) {
+      this.#options.unexpected(this.#configuration.path, type);
+      return;
+    }
+    this.#arrive(event as EventObject, step(this.#machine, snapshot as SnapshotFrom<M>, event));
+  }
+
+  #drain(): void {
+    // Effects may add more events to this array while earlier ones are processed.
+    for (let i = 0; i < this.#waiting.length; i++) this.#step(this.#waiting[i] as EventFromLogic<M>);
+    this.#waiting.length = 0;
+  }
+
+  #arrive(event: EventObject, { snapshot, actions }: Step<M>): void {
+    const from = this.#configuration.path;
+    if (snapshot !== this.#snapshot) {
+      this.#snapshot = snapshot;
+      this.#configuration = this.#table.of(snapshot);
+      this.hot = this.#functionsOf(this.#configuration);
+    }
+    this.onTransition?.(from, event, this.#configuration.path);
+    for (const action of actions) this.#perform(action);
+  }
+
+  #perform(action: ChartAction): void {
+    switch (action.type) {
+      case "effect": {
+        const effects = action.params as TEffect | readonly TEffect[];
+        if (isList(effects)) for (const effect of effects) this.#options.perform(effect);
+        else this.#options.perform(effects);
+        return;
+      }
+      case "xstate.raise": {
+        const { event, id, delay } = action.params as RaiseParams;
+        // A raised event without a delay has already been processed within this step.
+        if (delay !== undefined) this.#arm(id, event, delay);
+        return;
+      }
+      case "xstate.cancel":
+        this.#disarm((action.params as CancelParams).sendId);
+        return;
+      case "hot": {
+        const { handler } = action.params as HotParams;
+        assert(false, `${handler} is a core's work: look the event up in \`hot\` before sending it to the chart.`);
+        return;
+      }
+      default:
+        assert(false, `Chart ${this.#machine.id} uses an action besides effect, hot and assign: ${action.type}`);
+    }
+  }
+
+  #arm(id: string, event: EventObject, delayMs: number): void {
+    const timerId = `${this.name}:${id}`;
+    this.#armed.set(timerId, event);
+    this.#options.timer(timerId, delayMs);
+  }
+
+  #disarm(id: string): void {
+    const timerId = `${this.name}:${id}`;
+    // xstate cancels timers on every exit, even if the timer itself caused it.
+    if (this.#armed.delete(timerId)) this.#options.timer(timerId, null);
+  }
+}
+
+interface CancelParams {
+  readonly sendId: string;
+}
+
+interface RaiseParams {
+  readonly event: EventObject;
+  readonly id: string;
+  readonly delay: number | undefined;
+}
+
+const NOT_STARTED: Configuration = { path: "", admitted: {}, active: new Set(), lists: () => false };
+
+function isList<T>(effects: T | readonly T[]): effects is readonly T[] {
+  return Array.isArray(effects);
+}

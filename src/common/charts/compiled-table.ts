@@ -1,0 +1,148 @@
+/**
+ * Compiles a simple chart into integers, so that the state of a session is one small integer and a step is an array
+ * read. The chart's whole state must be its leaf: no context, guards, timers or history, and only effects that are
+ * plain data. Other charts run in a ChartRunner; `compileTable` reports the violated rule.
+ */
+import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from "xstate";
+import { assert } from "../assert.ts";
+import type { EffectOf } from "./chart-runner.ts";
+import { type ChartAction, initialStep, step } from "./chart-step.ts";
+import { functionsIn } from "./hot-handlers.ts";
+import { actionType, type Configuration, compileHotTable, pathOf } from "./hot-table.ts";
+
+/** Returned by `next` for an event that the state does not handle, or that came after the final state. */
+export const UNEXPECTED = -1;
+
+export type EventTypeOf<M extends AnyStateMachine> = EventFromLogic<M>["type"] & string;
+
+export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
+  /** Dotted path of each state, by its index. */
+  readonly states: readonly string[];
+  /** Column of each event type. */
+  readonly events: Readonly<Record<EventTypeOf<M>, number>>;
+  readonly initial: number;
+  readonly initialEffects: readonly TEffect[];
+  readonly #columns: number;
+  readonly #next: Int16Array;
+  readonly #effects: (readonly TEffect[])[];
+  readonly #configurations: readonly Configuration[];
+  readonly #final: readonly boolean[];
+
+  constructor(machine: M) {
+    checkCompilable(machine);
+    const table = compileHotTable(machine);
+    const types = eventTypes(machine.root);
+    const start = initialStep(machine);
+    const resting = table.configurations.map(({ path }) => restingIn(machine, path));
+
+    this.states = table.configurations.map(({ path }) => path);
+    this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<EventTypeOf<M>, number>;
+    this.initial = this.state(table.of(start.snapshot).path);
+    this.initialEffects = effectsIn<TEffect>(start.actions);
+    this.#configurations = table.configurations;
+    this.#final = resting.map((snapshot) => snapshot.status === "done");
+    this.#columns = types.length;
+    this.#next = new Int16Array(this.states.length * types.length).fill(UNEXPECTED);
+    this.#effects = new Array(this.#next.length).fill([]);
+    for (const [from, snapshot] of resting.entries()) {
+      for (const [column, type] of types.entries()) {
+        if (this.#final[from] || !table.of(snapshot).lists(type)) continue;
+        const cell = from * types.length + column;
+        if (this.#configurations[from]?.admitted[type] !== undefined) {
+          // A hot event never changes the state.
+          this.#next[cell] = from;
+          continue;
+        }
+        const reached = step(machine, snapshot as SnapshotFrom<M>, { type } as EventFromLogic<M>);
+        this.#next[cell] = this.state(table.of(reached.snapshot).path);
+        this.#effects[cell] = effectsIn<TEffect>(reached.actions);
+      }
+    }
+  }
+
+  /** Index of the state with this dotted path. */
+  state(path: string): number {
+    const state = this.states.indexOf(path);
+    assert(state >= 0, `The chart has a leaf state ${path}.`);
+    return state;
+  }
+
+  /** The state after the event, or UNEXPECTED. */
+  next(state: number, event: number): number {
+    return this.#next[state * this.#columns + event] as number;
+  }
+
+  /** The effects of a step, in order. The arrays are shared: do not change them. */
+  effects(state: number, event: number): readonly TEffect[] {
+    return this.#effects[state * this.#columns + event] as readonly TEffect[];
+  }
+
+  /** Names of the hot handlers in a state, by event type, as in ChartRunner. */
+  admitted(state: number): Readonly<Record<string, string | undefined>> {
+    return (this.#configurations[state] as Configuration).admitted;
+  }
+
+  /** The handler of a hot event for each state; undefined if the state does not handle the event. */
+  functions<Functions, Event extends keyof Functions & string>(
+    event: Event,
+    handlers: object,
+  ): readonly (Functions[Event] | undefined)[] {
+    return this.#configurations.map(
+      (configuration) => functionsIn<Functions>(configuration, handlers as Record<string, unknown>)[event],
+    );
+  }
+
+  isFinal(state: number): boolean {
+    return this.#final[state] as boolean;
+  }
+}
+
+export function compileTable<M extends AnyStateMachine>(machine: M): CompiledTable<M> {
+  return new CompiledTable(machine);
+}
+
+function effectsIn<TEffect>(actions: readonly ChartAction[]): readonly TEffect[] {
+  return actions.flatMap((action) => (action.type === "effect" ? (action.params as TEffect | TEffect[]) : []));
+}
+
+/** The snapshot of a chart in the given leaf state. */
+function restingIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
+  const keys = path.split(".");
+  const leaf = keys.pop() as string;
+  const value = keys.reduceRight<AnyMachineSnapshot["value"]>((inner, key) => ({ [key]: inner }), leaf);
+  return machine.resolveState({ value, context: {} });
+}
+
+function eventTypes(root: AnyStateNode): string[] {
+  const types = new Set<string>();
+  visit(root, (node) => {
+    for (const type of node.transitions.keys()) types.add(type);
+  });
+  return [...types].filter((type) => !type.startsWith("xstate."));
+}
+
+function checkCompilable(machine: AnyStateMachine): void {
+  const { context } = machine.config as { context?: object };
+  const plain = context === undefined || (typeof context === "object" && Object.keys(context).length === 0);
+  assert(plain, `Chart ${machine.id} has a context, so its state is more than an integer.`);
+  visit(machine.root, (node) => {
+    const where = `Chart ${machine.id}, state ${pathOf(node) || "(root)"}`;
+    assert(node.type !== "parallel" && node.type !== "history", `${where}: ${node.type} states are not compiled.`);
+    assert(node.after.length === 0, `${where}: timers are not compiled.`);
+    const transitions = [...node.transitions.values(), node.always ?? []].flat();
+    for (const transition of transitions) {
+      assert(!transition.eventType.includes("*"), `${where}: wildcards are not compiled.`);
+      assert(transition.guard === undefined, `${where}, event ${transition.eventType}: guards are not compiled.`);
+    }
+    for (const action of [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)]) {
+      const { params } = action as { params?: unknown };
+      assert(typeof params !== "function", `${where}: only effects that are plain data are compiled.`);
+      assert(["effect", "hot"].includes(actionType(action)), `${where}: ${actionType(action)} is not compiled.`);
+    }
+  });
+}
+
+function visit(node: AnyStateNode, look: (node: AnyStateNode) => void): void {
+  look(node);
+  for (const child of Object.values(node.states)) visit(child, look);
+}

@@ -1,0 +1,42 @@
+/**
+ * Type checks of a chart's handlers. `tsc` checks the expected errors; the test checks that the right function runs.
+ */
+import { expect, test } from "vitest";
+import { setup } from "xstate";
+import { chartActions, type HotIn } from "../../../spec/chart-actions.ts";
+import { compileTable } from "./compiled-table.ts";
+import type { HandlersOf } from "./hot-handlers.ts";
+
+const lampSetup = setup({
+  types: { events: {} as { readonly type: "PRESS" | "TOUCH" } },
+  actions: chartActions<never>(),
+});
+const life = lampSetup.createStateConfig({
+  initial: "dark",
+  states: {
+    dark: { on: { PRESS: "lit", TOUCH: { actions: { type: "hot", params: { handler: "lamp.wake" } } } } },
+    lit: { on: { PRESS: "dark", TOUCH: { actions: { type: "hot", params: { handler: "lamp.dim" } } } } },
+  },
+});
+const lamp = lampSetup.createMachine({ id: "lamp", ...life });
+
+type Handlers = HandlersOf<HotIn<typeof life>, { TOUCH(by: string): string }>;
+
+const handlers: Handlers = { "lamp.wake": (by) => `${by} wakes it`, "lamp.dim": (by) => `${by} dims it` };
+
+const demand = (_: Handlers): void => {};
+// @ts-expect-error: the chart names lamp.dim, but there is no function for it.
+demand({ "lamp.wake": () => "" });
+// @ts-expect-error: no state of the chart names lamp.break.
+demand({ "lamp.wake": () => "", "lamp.dim": () => "", "lamp.break": () => "" });
+// @ts-expect-error: a TOUCH has no number.
+demand({ "lamp.wake": () => "", "lamp.dim": (by: number) => `${by}` });
+
+test("each state provides the function that it names for an event", () => {
+  const table = compileTable(lamp);
+  const onTouch = table.functions<{ TOUCH(by: string): string }, "TOUCH">("TOUCH", handlers);
+  expect([onTouch[table.state("dark")]?.("a cat"), onTouch[table.state("lit")]?.("a cat")]).toEqual([
+    "a cat wakes it",
+    "a cat dims it",
+  ]);
+});

@@ -1,0 +1,86 @@
+/**
+ * A server's running charts in the messages of xstate's inspection protocol, as `@statelyai/inspect` sends them.
+ * Stately's inspector shows them.
+ */
+import type { AnyStateMachine, EventObject } from "xstate";
+import { electionMachine } from "../../../spec/election/election.machine.ts";
+import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
+import { peerMachine } from "../../../spec/peer/peer.machine.ts";
+import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
+import type { ChartContent } from "./chart-trace.ts";
+
+/** The version of `@statelyai/inspect` whose messages these are. */
+const PROTOCOL_VERSION = "0.7.1";
+
+const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
+  peer: peerMachine,
+  election: electionMachine,
+  recovery: recoveryMachine,
+  learner: learnerHandlerMachine,
+};
+
+export interface InspectionOptions {
+  readonly server: number;
+  wallMs(): number;
+  /** Takes one message, which can be written as JSON. */
+  send(message: object): void;
+  /** Machines by the first part of their charts' names. */
+  readonly machines?: Readonly<Record<string, AnyStateMachine>>;
+}
+
+export class Inspection {
+  readonly #options: InspectionOptions;
+  readonly #introduced = new Set<string>();
+
+  constructor(options: InspectionOptions) {
+    this.#options = options;
+  }
+
+  /** Introduces a running chart. */
+  actor(chart: string, state: string, content: ChartContent): void {
+    this.#introduced.add(chart);
+    const machine = (this.#options.machines ?? MACHINES)[chart.split(".")[0] as string];
+    this.#send("@xstate.actor", chart, {
+      name: `server ${this.#options.server}: ${chart}`,
+      definition: JSON.stringify(machine?.config ?? { id: chart }, nameOfFunction),
+      snapshot: snapshotOf(state, content),
+    });
+  }
+
+  /** A chart has processed an event. */
+  step(chart: string, state: string, content: ChartContent, event: EventObject): void {
+    if (!this.#introduced.has(chart)) this.actor(chart, state, content);
+    this.#send("@xstate.event", chart, { event });
+    this.#send("@xstate.snapshot", chart, { event, snapshot: snapshotOf(state, content) });
+    if (content.done) this.#introduced.delete(chart);
+  }
+
+  #send(type: string, chart: string, rest: object): void {
+    const { server, wallMs, send } = this.#options;
+    const sessionId = `${server}.${chart}`;
+    const createdAt = String(Math.round(wallMs()));
+    send({ type, sessionId, rootId: sessionId, createdAt, id: null, _version: PROTOCOL_VERSION, ...rest });
+  }
+}
+
+/** The definition of a machine contains functions, of which the inspector shows the names. */
+function nameOfFunction(_key: string, value: unknown): unknown {
+  return typeof value === "function" ? { type: value.name } : value;
+}
+
+/** An xstate snapshot as JSON. */
+function snapshotOf(state: string, { context, done }: ChartContent): object {
+  return {
+    status: done ? "done" : "active",
+    value: nested(state.split(".")),
+    context,
+    children: {},
+    historyValue: {},
+    tags: [],
+  };
+}
+
+/** `["looking", "voting"]` as `{ looking: "voting" }`. */
+function nested([first = "", ...rest]: readonly string[]): string | object {
+  return rest.length === 0 ? first : { [first]: nested(rest) };
+}

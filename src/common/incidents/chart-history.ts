@@ -1,0 +1,85 @@
+/**
+ * The history of an ensemble's charts, read from servers' traces. The lab page, the live page and `zoetrope explain`
+ * all use it. For the format see src/common/telemetry/tracer.ts.
+ */
+
+/** One step of one chart. */
+export interface Step {
+  readonly atMs: number;
+  readonly server: number;
+  /** "peer", "election", "recovery", "learner.7". */
+  readonly chart: string;
+  /** Dotted paths of states; "" before the start. */
+  readonly from: string;
+  readonly to: string;
+  readonly event: { readonly type: string; readonly [detail: string]: unknown };
+}
+
+export interface ChartState {
+  readonly state: string;
+  readonly sinceMs: number;
+  /** The event that caused the step. */
+  readonly because: string;
+}
+
+export interface ServerStory {
+  readonly charts: ReadonlyMap<string, ChartState>;
+  /** Steps that changed the state, oldest first. */
+  readonly steps: readonly Step[];
+}
+
+/** Number of steps kept per server. */
+const CAPACITY = 500;
+
+export class ChartHistory {
+  /** Time of the last step that changed a state. */
+  lastStepMs = Number.NEGATIVE_INFINITY;
+  readonly #servers = new Map<number, { charts: Map<string, ChartState>; steps: Step[] }>();
+
+  /** Reads one line of a server's trace. Lines other than steps are ignored. */
+  line(server: number, line: string): void {
+    // Checked before parsing: most lines are about single packets, and a page receives thousands of them per second.
+    if (!line.includes('"step"')) {
+      if (line.includes('"server"')) this.#servers.delete(server);
+      return;
+    }
+    const [, kind, chart, from, event, to, atMs] = JSON.parse(line) as [
+      number,
+      string,
+      string,
+      string,
+      Step["event"],
+      string,
+      number,
+    ];
+    if (kind === "step") this.step({ atMs, server, chart, from, event, to });
+  }
+
+  step(step: Step): void {
+    const { server, chart, from, to, atMs, event } = step;
+    const story = this.#storyOf(server);
+    if (from === to) return;
+    story.charts.set(chart, { state: to, sinceMs: atMs, because: event.type });
+    story.steps.push(step);
+    if (story.steps.length > CAPACITY) story.steps.splice(0, CAPACITY / 2);
+    this.lastStepMs = Math.max(this.lastStepMs, atMs);
+  }
+
+  /** The server's process has ended. */
+  ended(server: number, atMs: number): void {
+    this.#servers.delete(server);
+    this.lastStepMs = Math.max(this.lastStepMs, atMs);
+  }
+
+  story(server: number): ServerStory | null {
+    return this.#servers.get(server) ?? null;
+  }
+
+  #storyOf(server: number) {
+    const known = this.#servers.get(server);
+    if (known !== undefined) return known;
+    const story = { charts: new Map<string, ChartState>(), steps: [] };
+    this.#servers.set(server, story);
+    return story;
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Causes incidents in ensembles of production servers. Each must be reported with its true cause from the traces alone,
+ * and from the logs alone.
+ */
+import { describe, expect, test } from "vitest";
+import type { ServerId } from "../../../spec/vocabulary.ts";
+import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
+import { formatReport } from "../../host/logging/report-log.ts";
+import { conditionOf } from "../../web/lab/server-status.ts";
+import { type Action, LabWorld } from "../../web/lab/world.ts";
+import { type Cause, type Incident, incidentsOf } from "./incidents.ts";
+import { type Life, LifeReader } from "./lives.ts";
+import { sentenceOf } from "./sentences.ts";
+
+interface Plant {
+  readonly name: string;
+  readonly kind: Incident["kind"];
+  readonly cause: Cause;
+  /** Chooses the affected servers among the leader and its followers. */
+  readonly victims: (leader: number, followers: readonly number[]) => readonly number[];
+  readonly act: (world: LabWorld, victim: number) => void;
+  /** Ends the fault after a while. */
+  readonly undo?: (world: LabWorld, victim: number) => void;
+}
+
+const cables = (world: LabWorld, victim: number, verb: "cut" | "join"): void => {
+  for (const { id } of world.servers)
+    if (id !== victim) world.act({ do: verb, between: [victim, id] } as Action & { do: "cut" });
+};
+const leader = (it: number): readonly number[] => [it];
+const majority = (_: number, followers: readonly number[]): readonly number[] =>
+  followers.slice(0, Math.ceil((followers.length + 1) / 2));
+const one = (_: number, [first = 0]: readonly number[]): readonly number[] => [first];
+
+const kill = {
+  cause: "killed",
+  act: (world, server) => world.act({ do: "kill", server }),
+  undo: (world, server) => world.act({ do: "start", server }),
+} as const satisfies Partial<Plant>;
+const stop = {
+  cause: "stopped",
+  act: (world, server) => world.servers[server - 1]?.input({ type: "STOP" }),
+  undo: (world, server) => world.act({ do: "start", server }),
+} as const satisfies Partial<Plant>;
+const pause = {
+  cause: "paused",
+  act: (world, server) => world.act({ do: "pause", server }),
+  undo: (world, server) => world.act({ do: "resume", server }),
+} as const satisfies Partial<Plant>;
+const cut = {
+  cause: "cut off",
+  act: (world, server) => cables(world, server, "cut"),
+  undo: (world, server) => cables(world, server, "join"),
+} as const satisfies Partial<Plant>;
+
+const handOver = {
+  cause: "handed over",
+  act: (world, server) => {
+    const successor = (server === 1 ? 2 : 1) as ServerId;
+    world.servers[server - 1]?.input({ type: "HAND_OVER_ORDERED", successor });
+  },
+} as const satisfies Partial<Plant>;
+
+const PLANTS: readonly Plant[] = [
+  { name: "the leader is killed", kind: "no leader", victims: leader, ...kill },
+  { name: "the leader is stopped", kind: "no leader", victims: leader, ...stop },
+  { name: "the leader is paused", kind: "no leader", victims: leader, ...pause },
+  { name: "the leader is cut off", kind: "no leader", victims: leader, ...cut },
+  { name: "the leadership is handed over", kind: "no leader", victims: leader, ...handOver },
+  { name: "most followers are killed", kind: "no leader", victims: majority, ...kill },
+  { name: "most followers are stopped", kind: "no leader", victims: majority, ...stop },
+  { name: "most followers are paused", kind: "no leader", victims: majority, ...pause },
+  { name: "a follower is killed", kind: "learner away", victims: one, ...kill },
+  { name: "a follower is paused", kind: "learner away", victims: one, ...pause },
+  { name: "a follower is cut off", kind: "learner away", victims: one, ...cut },
+];
+
+/** What the servers' ordinary logs tell. */
+function livesInLogs({ servers, reports }: LabWorld): readonly Life[] {
+  const readers = servers.map(({ id }) => {
+    const reader = new LogReader();
+    for (const { server, report, atMs } of reports)
+      if (server === id) reader.line(formatReport(report, atMs).trimEnd());
+    return reader;
+  });
+  return joinLogs(readers).lives;
+}
+
+describe.for([
+  [3, 1],
+  [3, 2],
+  [5, 1],
+  [5, 2],
+  [5, 3],
+] as const)("%i servers, seed %i", ([servers, seed]) => {
+  test.for(PLANTS)("$name", async ({ kind, cause, victims, act, undo }) => {
+    const readers = new Map<number, LifeReader>();
+    const world = new LabWorld({
+      servers,
+      seed,
+      traced: (server, line) => {
+        const reader = readers.get(server) ?? new LifeReader();
+        readers.set(server, reader);
+        reader.line(line);
+      },
+    });
+    const allServe = () => world.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
+    await world.run(30_000, allServe);
+    expect(allServe()).toBe(true);
+    await world.run(world.clock.nowMs + 2000);
+    const ids = world.servers.map(({ id }) => id);
+    const leading = ids.find((id) => conditionOf(world, id).kind === "leader") ?? 0;
+    const chosen = victims(
+      leading,
+      ids.filter((id) => id !== leading),
+    );
+    const log = (server: number, message: string, data: object) =>
+      world.reports.push({ atMs: world.clock.nowMs, server, report: { level: "info", message, data: { ...data } } });
+    // The host writes these two lines, which the simulation does not contain.
+    if (cause === "stopped") for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
+    for (const victim of chosen) act(world, victim);
+    await world.run(world.clock.nowMs + 12_000);
+    if (cause === "killed" || cause === "stopped")
+      for (const victim of chosen) log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
+    for (const victim of chosen) undo?.(world, victim);
+    await world.run(world.clock.nowMs + 15_000);
+    world.stop();
+    const traced = [...readers.values()].flatMap(({ lives }) => lives);
+    for (const lives of [traced, livesInLogs(world)]) {
+      const incidents = incidentsOf(lives);
+      const [first] = incidents.filter((incident) => incident.kind === kind);
+      const told = incidents.map(sentenceOf).join("\n");
+      expect(first?.faults.map((fault) => `${fault.server} ${fault.cause}`).sort(), told).toEqual(
+        chosen.map((id) => `${id} ${cause}`).sort(),
+      );
+    }
+  });
+});
+
+/** A server's life with steps of its peer chart: `[from, event, to, ms]`. */
+function life(
+  server: number,
+  voters: readonly number[],
+  ...steps: readonly (readonly [string, object, string, number])[]
+) {
+  const reader = new LifeReader();
+  reader.line(JSON.stringify([1, "server", { self: server, beganMs: 0, quorum: { voters } }]));
+  for (const [from, event, to, atMs] of steps) reader.line(JSON.stringify([2, "step", "peer", from, event, to, atMs]));
+  return reader.lives;
+}
+const established = { type: "NEWLEADER_ACKED", from: 2, voter: true };
+const leads = (atMs: number) => ["leading.synchronization", established, "leading.broadcast", atMs] as const;
+
+test("a leader that a reconfig removed from the voters is reported", () => {
+  const removal = { type: "MEMBERSHIP_CHANGED", quorum: { voters: [1, 2] } };
+  const lives = [
+    ...life(1, [1, 2, 3], leads(2000)),
+    ...life(
+      3,
+      [1, 2, 3],
+      leads(100),
+      ["leading.broadcast", removal, "leading.broadcast", 1000],
+      ["leading.broadcast", { type: "QUORUM_LOST" }, "settling", 1900],
+    ),
+  ];
+  expect(incidentsOf(lives).map(sentenceOf)).toEqual([
+    "No leader for 100 ms: server 3, the leader, was removed from the voters.",
+  ]);
+});
+
+test("a server that was started as its own ensemble is not part of the others' incidents", () => {
+  const others = [...life(1, [1, 2, 3], leads(100)), ...life(2, [1, 2, 3])];
+  expect(incidentsOf([...others, ...life(4, [4], leads(500))])).toEqual([]);
+  expect(incidentsOf(life(4, [4], leads(500)))).toEqual([]);
+});
+
+test("no incident has a negative duration, although the servers' clocks differ", () => {
+  const stepsDown = ["leading.broadcast", { type: "COUNTER_EXHAUSTED" }, "settling", 2010] as const;
+  const lives = [...life(1, [1, 2, 3], leads(100), stepsDown), ...life(2, [1, 2, 3], leads(2000))];
+  expect(incidentsOf(lives)).toMatchObject([{ fromMs: 2000, toMs: 2000 }]);
+});

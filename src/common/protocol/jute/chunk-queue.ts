@@ -1,0 +1,123 @@
+/**
+ * Bytes of a stream, in chunks as the network delivered them. `take` returns the next n bytes as one range: without
+ * copying if they lie in one chunk, otherwise with a copy of those n bytes.
+ */
+import { assert } from "../../assert.ts";
+
+const NOTHING = Buffer.alloc(0);
+const MANY = 16;
+const SMALL = 4096;
+
+export class ChunkQueue {
+  /** The range of the last successful `take`. */
+  bytes: Buffer = NOTHING;
+  start = 0;
+  end = 0;
+
+  #chunk: Buffer = NOTHING;
+  #at = 0;
+  /** Chunks after `#chunk`, oldest first. */
+  #later: Buffer[] = [];
+  /** Number of bytes not yet taken. */
+  length = 0;
+
+  /** Number of buffers held. */
+  get chunks(): number {
+    return this.length === 0 ? 0 : 1 + this.#later.length;
+  }
+
+  /** The queue keeps a reference to the chunk. A caller that wants to reuse its memory calls `keep` first. */
+  push(chunk: Buffer): void {
+    if (chunk.length === 0) return;
+    if (this.length === 0) {
+      this.#chunk = chunk;
+      this.#at = 0;
+    } else {
+      this.#append(chunk);
+    }
+    this.length += chunk.length;
+  }
+
+  /** Takes the next `size` bytes into `bytes`, `start`, `end`; false if they have not all arrived. */
+  take(size: number): boolean {
+    if (size > this.length) return false;
+    this.length -= size;
+    if (this.#at === this.#chunk.length && this.#later.length > 0) {
+      this.#chunk = this.#later.shift()!;
+      this.#at = 0;
+    }
+    const at = this.#at;
+    if (size <= this.#chunk.length - at) {
+      this.bytes = this.#chunk;
+      this.start = at;
+      this.end = at + size;
+      this.#at = at + size;
+    } else {
+      this.#gather(size);
+    }
+    if (this.length === 0) {
+      // An idle connection does not keep a consumed chunk in memory.
+      this.#chunk = NOTHING;
+      this.#at = 0;
+    }
+    return true;
+  }
+
+  /** Copies the bytes of the last pushed chunk that have not been taken, so that the caller may reuse its memory. */
+  keep(): void {
+    this.bytes = NOTHING;
+    this.start = 0;
+    this.end = 0;
+    if (this.length === 0) return;
+    const last = this.#later.pop();
+    if (last !== undefined) {
+      this.#later.push(Buffer.from(last));
+      return;
+    }
+    this.#chunk = Buffer.from(this.#chunk.subarray(this.#at));
+    this.#at = 0;
+  }
+
+  /** Sets `bytes`, `start` and `end` to the contiguous bytes that are available, without consuming them. */
+  peek(): void {
+    this.bytes = this.#chunk;
+    this.start = this.#at;
+    this.end = this.#chunk.length;
+  }
+
+  /** Everything not yet taken, in one piece. */
+  takeRest(): Buffer {
+    const taken = this.take(this.length);
+    assert(taken, "What is there can be taken.");
+    return this.bytes.subarray(this.start, this.end);
+  }
+
+  /**
+   * Joins small chunks once there are many, so that a peer that sends single bytes does not cost an object per byte.
+   * Chunks are joined in growing sizes, so each byte is copied only a few times.
+   */
+  #append(chunk: Buffer): void {
+    const later = this.#later;
+    let joined = chunk;
+    while (later.length >= MANY && joined.length < SMALL && later.at(-1)!.length <= joined.length) {
+      joined = Buffer.concat([later.pop()!, joined]);
+    }
+    later.push(joined);
+  }
+
+  /** Copies the next `size` bytes out of several chunks. */
+  #gather(size: number): void {
+    const gathered = Buffer.allocUnsafe(size);
+    let filled = this.#chunk.copy(gathered, 0, this.#at);
+    let used = 0;
+    while (filled < size) {
+      this.#chunk = this.#later[used++]!;
+      this.#at = this.#chunk.copy(gathered, filled, 0, Math.min(this.#chunk.length, size - filled));
+      filled += this.#at;
+    }
+    this.#later.splice(0, used);
+    this.bytes = gathered;
+    this.start = 0;
+    this.end = size;
+  }
+}

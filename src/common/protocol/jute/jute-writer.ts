@@ -1,0 +1,234 @@
+import { assert } from "../../assert.ts";
+import type { Slab, SlabPool } from "../../io/slab.ts";
+
+const TWO_32 = 2 ** 32;
+const NOTHING = Buffer.alloc(0);
+const NO_VIEW = viewOf(NOTHING);
+/** Up to this length, a loop in JavaScript is faster than a call of Node's encoder. */
+const SHORT_TEXT = 16;
+/** Up to this length, copying bytes in a loop is faster than a native call. */
+const SHORT_RANGE = 32;
+
+/**
+ * Writes Jute (org.apache.jute.BinaryOutputArchive) into a growing buffer. Offsets count from the start of the current
+ * message, that is from the last `take` or `reset`.
+ *
+ * `take` returns the bytes without copying them and continues in the rest of the same slab, so a stream of small
+ * messages costs one allocation per slab. With a pool, each `take` returns its own slab, which the receiver releases.
+ */
+export class JuteWriter {
+  /** Size in bytes of each allocation, unless a message needs more. */
+  readonly slabBytes: number;
+  /**
+   * With a pool: the slab that holds the result of the last `take`, to be released by its receiver; null if the result
+   * did not fit into a slab.
+   */
+  takenSlab: Slab | null = null;
+  #slab: Buffer = NOTHING;
+  /** View of the same memory: a DataView stores a number in one instruction instead of four. */
+  #view: DataView = NO_VIEW;
+  #start = 0;
+  #at = 0;
+  readonly #pool: SlabPool | null;
+  /** The slab borrowed from the pool that is being written to. */
+  #lent: Slab | null = null;
+
+  /**
+   * `memory`: size of each allocation in bytes (more if a message needs it), or a pool. Nothing is allocated before the
+   * first write.
+   */
+  constructor(memory: number | SlabPool = 1024) {
+    this.#pool = typeof memory === "number" ? null : memory;
+    this.slabBytes = typeof memory === "number" ? memory : memory.slabBytes;
+  }
+
+  /** Bytes written since the last `take` or `reset`. */
+  get offset(): number {
+    return this.#at - this.#start;
+  }
+
+  byte(value: number): void {
+    this.#reserve(1);
+    this.#slab[this.#at++] = value;
+  }
+
+  bool(value: boolean): void {
+    this.#reserve(1);
+    this.#slab[this.#at++] = value ? 1 : 0;
+  }
+
+  /** 32 bits, signed or unsigned. */
+  int(value: number): void {
+    this.#reserve(4);
+    this.#view.setInt32(this.#at, value);
+    this.#at += 4;
+  }
+
+  /** A safe integer as 64 bits. */
+  long(value: number): void {
+    assert(Number.isSafeInteger(value), "A long on the wire is a safe integer.");
+    const high = Math.floor(value / TWO_32);
+    this.#reserve(8);
+    this.#view.setInt32(this.#at, high);
+    this.#view.setUint32(this.#at + 4, value - high * TWO_32);
+    this.#at += 8;
+  }
+
+  /** All 64 bits; signed and unsigned forms give the same bytes. */
+  int64(value: bigint): void {
+    this.#reserve(8);
+    this.#view.setBigInt64(this.#at, value);
+    this.#at += 8;
+  }
+
+  /** Length and bytes; null is length -1. The bytes are copied. */
+  buffer(value: Buffer | null): void {
+    if (value === null) {
+      this.int(-1);
+    } else {
+      this.int(value.length);
+      this.raw(value);
+    }
+  }
+
+  /** Length and UTF-8 bytes; null is length -1. */
+  ustring(value: string | null): void {
+    if (value === null) {
+      this.int(-1);
+      return;
+    }
+    // Three bytes per UTF-16 unit is the most that UTF-8 can need.
+    this.#reserve(4 + value.length * 3);
+    const at = this.#at + 4;
+    let length = value.length > SHORT_TEXT ? -1 : this.#putAscii(at, value);
+    if (length < 0) length = this.#slab.write(value, at, "utf8");
+    this.#view.setInt32(this.#at, length);
+    this.#at = at + length;
+  }
+
+  /** Element count; -1 for the null vector. */
+  vectorCount(count: number): void {
+    this.int(count);
+  }
+
+  /** Bytes without a length. */
+  raw(value: Uint8Array): void {
+    this.#reserve(value.length);
+    this.#slab.set(value, this.#at);
+    this.#at += value.length;
+  }
+
+  /** Writes `buffer[from, to)` without a length and without creating a view. */
+  rawRange(bytes: Buffer, from: number, to: number): void {
+    this.#reserve(to - from);
+    this.#copy(bytes, from, to - from);
+  }
+
+  /** Writes `buffer[from, to)` with its length. */
+  bufferRange(bytes: Buffer, from: number, to: number): void {
+    const length = to - from;
+    this.#reserve(4 + length);
+    this.#view.setInt32(this.#at, length);
+    this.#at += 4;
+    this.#copy(bytes, from, length);
+  }
+
+  /** Overwrites four bytes written earlier, for lengths that are known only afterwards. */
+  patchInt(at: number, value: number): void {
+    assert(at >= 0 && at + 4 <= this.offset, "Only bytes that were written can be patched.");
+    this.#view.setInt32(this.#start + at, value);
+  }
+
+  /** Discards everything from `offset` on, for example a reply that was begun before an error. */
+  truncate(offset: number): void {
+    assert(offset >= 0 && offset <= this.offset, "Only bytes that were written can be taken back.");
+    this.#at = this.#start + offset;
+  }
+
+  /** A view of what was written, valid until the next call. */
+  bytes(): Buffer {
+    return this.#slab.subarray(this.#start, this.#at);
+  }
+
+  /** Returns what was written since the last `take` and starts a new message. The bytes stay valid. */
+  take(): Buffer {
+    const taken = this.bytes();
+    if (this.#pool !== null) {
+      this.takenSlab = this.#lent;
+      this.#lent = null;
+      this.#install(NOTHING, NO_VIEW, 0);
+      return taken;
+    }
+    this.#start = this.#at;
+    // A slab that grew for one large message is not reused for small ones.
+    if (this.#slab.length > this.slabBytes) this.#install(NOTHING, NO_VIEW, 0);
+    return taken;
+  }
+
+  /** Discards what was written and keeps the memory. */
+  reset(): void {
+    this.#at = this.#start;
+  }
+
+  /** Reserves room for this many bytes at once, so that the buffer need not grow repeatedly. */
+  expect(size: number): void {
+    this.#reserve(size);
+  }
+
+  #copy(bytes: Buffer, from: number, length: number): void {
+    const slab = this.#slab;
+    const at = this.#at;
+    this.#at = at + length;
+    if (length > SHORT_RANGE) return void bytes.copy(slab, at, from, from + length);
+    let i = 0;
+    // V8 checks both buffers again in each round, so a round copies four bytes.
+    for (; i + 4 <= length; i += 4) {
+      slab[at + i] = bytes[from + i]!;
+      slab[at + i + 1] = bytes[from + i + 1]!;
+      slab[at + i + 2] = bytes[from + i + 2]!;
+      slab[at + i + 3] = bytes[from + i + 3]!;
+    }
+    for (; i < length; i++) slab[at + i] = bytes[from + i]!;
+  }
+
+  #reserve(size: number): void {
+    if (this.#slab.length - this.#at < size) this.#grow(size);
+  }
+
+  #grow(size: number): void {
+    const used = this.#at - this.#start;
+    if (this.#pool !== null && used === 0 && size <= this.slabBytes && this.#lent === null) {
+      this.#lent = this.#pool.take();
+      return this.#install(this.#lent.memory, this.#lent.view, 0);
+    }
+    let capacity = this.slabBytes;
+    while (capacity < used + size) capacity *= 2;
+    const slab = Buffer.allocUnsafe(capacity);
+    this.#slab.copy(slab, 0, this.#start, this.#at);
+    this.#lent?.release();
+    this.#lent = null;
+    this.#install(slab, viewOf(slab), used);
+  }
+
+  #install(slab: Buffer, view: DataView, used: number): void {
+    this.#slab = slab;
+    this.#view = view;
+    this.#start = 0;
+    this.#at = used;
+  }
+
+  /** Returns the length, or -1 if the text contains other characters. */
+  #putAscii(at: number, value: string): number {
+    const slab = this.#slab;
+    for (let i = 0; i < value.length; i++) {
+      const unit = value.charCodeAt(i);
+      if (unit >= 0x80) return -1;
+      slab[at + i] = unit;
+    }
+    return value.length;
+  }
+}
+
+function viewOf(slab: Buffer): DataView {
+  return new DataView(slab.buffer, slab.byteOffset, slab.length);
+}

@@ -1,0 +1,217 @@
+/**
+ * Messages between servers on the election port (QuorumCnxManager, FastLeaderElection): the initiator of a connection
+ * sends its id and addresses once, then both sides send frames with one notification each.
+ */
+import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
+import { epochOf, NO_EPOCH, NO_ZXID } from "../../../../spec/vocabulary.ts";
+import { ChunkQueue } from "../jute/chunk-queue.ts";
+import { JuteError, JuteReader } from "../jute/jute-reader.ts";
+import type { JuteWriter } from "../jute/jute-writer.ts";
+
+/** The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the wire. */
+export const NO_LEADER = -1 as ServerId;
+
+const MIN_LONG = -(2n ** 63n);
+
+export const InitialMessageVersion = { one: -65536, two: -65535 } as const;
+/** QuorumCnxManager.maxBuffer, and PACKETMAXSIZE. */
+const MAX_ADDRESS_BYTES = 2048;
+const MAX_FRAME = 524288;
+
+/** `FastLeaderElection.Notification.CURRENTVERSION`: with config text. */
+export const NOTIFICATION_VERSION = 2;
+
+/** By their numbers on the wire. */
+export const PEER_STATES: readonly PeerState[] = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING"];
+
+export interface InitialMessage {
+  readonly sid: ServerId;
+  /** `host:port` of the sender's election port; several if it is multi-homed, none from peers before 3.5. */
+  readonly addresses: readonly string[];
+}
+
+/** One message of fast leader election. Its sender is known from the connection. */
+export interface Notification {
+  readonly state: PeerState;
+  readonly vote: Vote;
+  /** 0 if the peer does not send it. */
+  readonly version: number;
+  /** The sender's committed config; null if the peer does not send it. */
+  readonly config: string | null;
+}
+
+export type ElectionMessage =
+  | { readonly type: "INITIAL_MESSAGE"; readonly initial: InitialMessage }
+  | { readonly type: "NOTIFICATION"; readonly notification: Notification }
+  /** A complete frame with invalid content; it is skipped, as in FastLeaderElection. */
+  | { readonly type: "MALFORMED"; readonly error: JuteError };
+
+const SAYS: Readonly<Record<PeerState, string>> = {
+  LOOKING: "votes for",
+  FOLLOWING: "follows",
+  LEADING: "leads",
+  OBSERVING: "observes",
+};
+
+/** What a notification says about its sender: "votes for 3", "leads". */
+export function notificationText(state: PeerState, leader: ServerId): string {
+  if (state === "LEADING") return SAYS[state];
+  return `${SAYS[state]} ${leader === NO_LEADER ? "nobody" : leader}`;
+}
+
+/** Protocol version 1 for one address, 2 for several. Send it in one segment: 3.8.0 reads it with one call. */
+export function writeInitialMessage(writer: JuteWriter, initial: InitialMessage): void {
+  writer.long(initial.addresses.length > 1 ? InitialMessageVersion.two : InitialMessageVersion.one);
+  writer.long(initial.sid);
+  writer.ustring(initial.addresses.join("|"));
+}
+
+/** One frame: length and notification. */
+export function writeNotification(writer: JuteWriter, notification: Notification): void {
+  const { state, vote, version, config } = notification;
+  const at = writer.offset;
+  writer.int(0);
+  writer.int(PEER_STATES.indexOf(state));
+  if (vote.leader === NO_LEADER) {
+    writer.int64(MIN_LONG);
+    writer.int64(MIN_LONG);
+    writer.long(vote.electionEpoch);
+    writer.int64(MIN_LONG);
+  } else {
+    writer.long(vote.leader);
+    writer.long(vote.zxid);
+    writer.long(vote.electionEpoch);
+    writer.long(vote.peerEpoch);
+  }
+  writer.int(version);
+  if (version > 1) writer.ustring(config ?? "");
+  writer.patchInt(at, writer.offset - at - 4);
+}
+
+/** Decodes a notification without its length. Throws JuteError for messages that FastLeaderElection skips. */
+export function readNotification(reader: JuteReader): Notification {
+  const length = reader.remaining;
+  if (length < 28) throw new JuteError("BAD_LENGTH", `A notification of ${length} bytes`, length);
+  const stateNumber = reader.int();
+  const state = PEER_STATES[stateNumber];
+  if (state === undefined) throw new JuteError("UNKNOWN_TYPE", `A peer state of ${stateNumber}`, stateNumber);
+  const leader = readOrMinLong(reader, NO_LEADER) as ServerId;
+  const zxid = readOrMinLong(reader, NO_ZXID) as Zxid;
+  const electionEpoch = reader.long();
+  // 28 bytes: the format before peerEpoch existed. 40 bytes: with peerEpoch, but without a version.
+  const peerEpoch = length === 28 ? epochOf(zxid) : (readOrMinLong(reader, NO_EPOCH) as Epoch);
+  const version = length === 28 || length === 40 ? 0 : reader.int();
+  const config = version > 1 ? reader.ustring() : null;
+  if (version > 1 && config === null) throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
+  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config };
+}
+
+function readOrMinLong(reader: JuteReader, none: number): number {
+  const value = reader.int64();
+  if (value === MIN_LONG) return none;
+  const number = Number(value);
+  if (!Number.isSafeInteger(number))
+    throw new JuteError("OUT_OF_RANGE", `A 64-bit number beyond 2^53: ${value}`, number);
+  return number;
+}
+
+/**
+ * Decodes election messages from a stream. The side that accepted the connection reads the initial message first; the
+ * side that connected reads notifications only.
+ */
+export class ElectionDecoder {
+  readonly #queue = new ChunkQueue();
+  readonly #reader = new JuteReader(Buffer.alloc(0));
+  #stage: "version" | "sid" | "addresses" | "length" | "notification";
+  #sid = 0;
+  #wanted = 8;
+  #refused: JuteError | null = null;
+
+  constructor(side: "acceptor" | "initiator") {
+    this.#stage = side === "acceptor" ? "version" : "length";
+    this.#wanted = side === "acceptor" ? 8 : 4;
+  }
+
+  push(chunk: Buffer): void {
+    this.#queue.push(chunk);
+  }
+
+  /** Copies what is left of the last pushed chunk, so that the caller may reuse its memory. */
+  keep(): void {
+    this.#queue.keep();
+  }
+
+  /**
+   * The next message, or null until more bytes arrive. Throws JuteError when the stream cannot be decoded any further;
+   * close the connection then.
+   */
+  next(): ElectionMessage | null {
+    if (this.#refused !== null) throw this.#refused;
+    try {
+      for (;;) {
+        if (!this.#queue.take(this.#wanted)) return null;
+        this.#reader.reset(this.#queue.bytes, this.#queue.start, this.#queue.end);
+        const message = this.#step(this.#reader);
+        if (message !== null) return message;
+      }
+    } catch (error) {
+      if (error instanceof JuteError) this.#refused = error;
+      throw error;
+    }
+  }
+
+  #step(reader: JuteReader): ElectionMessage | null {
+    switch (this.#stage) {
+      case "version": {
+        const version = reader.long();
+        // Peers before 3.5 send only their server id.
+        if (version >= 0) return this.#introduced(version, []);
+        if (version !== InitialMessageVersion.one && version !== InitialMessageVersion.two) {
+          throw new JuteError("UNKNOWN_TYPE", `An initial message of version ${version}`, version);
+        }
+        this.#expect("sid", 12);
+        return null;
+      }
+      case "sid": {
+        this.#sid = reader.long();
+        this.#expect("addresses", this.#length(reader.int(), MAX_ADDRESS_BYTES));
+        return null;
+      }
+      case "addresses":
+        return this.#introduced(this.#sid, reader.rest().toString("utf8").split("|"));
+      case "length": {
+        this.#expect("notification", this.#length(reader.int(), MAX_FRAME));
+        return null;
+      }
+      case "notification": {
+        this.#expect("length", 4);
+        return this.#notification(reader);
+      }
+    }
+  }
+
+  #introduced(sid: number, addresses: readonly string[]): ElectionMessage {
+    this.#expect("length", 4);
+    return { type: "INITIAL_MESSAGE", initial: { sid: sid as ServerId, addresses } };
+  }
+
+  #notification(reader: JuteReader): ElectionMessage {
+    try {
+      return { type: "NOTIFICATION", notification: readNotification(reader) };
+    } catch (error) {
+      if (error instanceof JuteError) return { type: "MALFORMED", error };
+      throw error;
+    }
+  }
+
+  #expect(stage: "sid" | "addresses" | "length" | "notification", bytes: number): void {
+    this.#stage = stage;
+    this.#wanted = bytes;
+  }
+
+  #length(length: number, limit: number): number {
+    if (length < 1 || length > limit)
+      throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${limit}`, length);
+    return length;
+  }
+}

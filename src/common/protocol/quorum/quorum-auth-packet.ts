@@ -1,0 +1,43 @@
+/** Packets with which servers log in to each other before the quorum protocols begin (QuorumAuth, quorumAuth.jute). */
+import { JuteError, JuteReader } from "../jute/jute-reader.ts";
+import { JuteWriter } from "../jute/jute-writer.ts";
+
+/** -0xa0dbcafecafe1234 in Apache's source. */
+const MAGIC = Buffer.from("5f2435013501edcc", "hex");
+const HEADER_BYTES = MAGIC.length + 8;
+const MOST_TOKEN_BYTES = 65_536;
+
+export const QuorumAuthStatus = { inProgress: 0, success: 1, error: -1 } as const;
+
+export interface QuorumAuthPacket {
+  readonly status: number;
+  readonly token: Buffer;
+  /** Size of the packet in bytes. */
+  readonly length: number;
+}
+
+export function writeQuorumAuthPacket(status: number, token: Buffer): Buffer {
+  const writer = new JuteWriter(HEADER_BYTES + token.length);
+  writer.raw(MAGIC);
+  writer.int(status);
+  writer.buffer(token);
+  return writer.take();
+}
+
+/**
+ * Returns null if more bytes are needed, "other" if the bytes are no such packet.
+ *
+ * @throws JuteError if the token is too long
+ */
+export function readQuorumAuthPacket(bytes: Buffer): QuorumAuthPacket | null | "other" {
+  const known = Math.min(bytes.length, MAGIC.length);
+  if (!bytes.subarray(0, known).equals(MAGIC.subarray(0, known))) return "other";
+  if (bytes.length < HEADER_BYTES) return null;
+  const reader = new JuteReader(bytes, MAGIC.length);
+  const status = reader.int();
+  const size = Math.max(0, reader.int());
+  if (size > MOST_TOKEN_BYTES) throw new JuteError("BAD_LENGTH", `A SASL token of ${size} bytes`, size);
+  if (bytes.length < HEADER_BYTES + size) return null;
+  const token = Buffer.from(bytes.subarray(HEADER_BYTES, HEADER_BYTES + size));
+  return { status, token, length: HEADER_BYTES + size };
+}

@@ -1,0 +1,200 @@
+/**
+ * Every record of the client protocol, declared once (zookeeper.jute). Field names are ZooKeeper's. Buffers are views
+ * into the message that was read. A null `ustring` or vector is read as empty where the difference has no meaning.
+ */
+import {
+  bool,
+  buffer,
+  clampedLong,
+  type Field,
+  int,
+  long,
+  nullableUstring,
+  sessionId,
+  trailing,
+  ustring,
+  vector,
+  zxid,
+} from "./jute/fields.ts";
+import { type RecordOf, record } from "./jute/record.ts";
+
+export type { RecordOf } from "./jute/record.ts";
+
+// ---- connection
+
+/** `readOnly` is null for clients before 3.4, which do not send it; the response to them omits it too. */
+export const ConnectRequest = record({
+  protocolVersion: int,
+  lastZxidSeen: zxid,
+  /** ms */
+  timeOut: int,
+  /** 0 asks for a new session. */
+  sessionId: sessionId,
+  passwd: buffer,
+  readOnly: trailing(bool),
+});
+
+/** `timeOut` 0 and `sessionId` 0: the session is refused. */
+export const ConnectResponse = record({
+  protocolVersion: int,
+  timeOut: int,
+  sessionId: sessionId,
+  passwd: buffer,
+  readOnly: trailing(bool),
+});
+
+export const RequestHeader = record({ xid: int, type: int });
+export const ReplyHeader = record({ xid: int, zxid: zxid, err: int });
+export const AuthPacket = record({ type: int, scheme: ustring, auth: buffer });
+export const SaslRequest = record({ token: buffer });
+export const SaslResponse = record({ token: buffer });
+export const WatcherEvent = record({ type: int, state: int, path: ustring });
+export const ErrorResponse = record({ err: int });
+
+// ---- parts
+
+export const IdRecord = record({ scheme: ustring, id: ustring });
+export const AclRecord = record({ perms: int, scheme: ustring, id: ustring });
+const anyAcl = vector(AclRecord);
+
+const OPEN_ACL: readonly RecordOf<typeof AclRecord>[] = [{ perms: 31, scheme: "world", id: "anyone" }];
+const OPEN_ACL_BYTES = Buffer.from("000000010000001f00000005776f726c6400000006616e796f6e65", "hex");
+
+/**
+ * Decodes the ACL of nearly all nodes to one shared list, because a multi may create ten thousand nodes. An entry that
+ * is repeated, perhaps sixty thousand times, is decoded once.
+ */
+export const aclList: Field<readonly RecordOf<typeof AclRecord>[]> = {
+  ...anyAcl,
+  read: (reader) => {
+    if (reader.takes(OPEN_ACL_BYTES)) return OPEN_ACL;
+    const entries: RecordOf<typeof AclRecord>[] = [];
+    for (let left = reader.vectorCount(); left > 0; left--) {
+      const from = reader.offset;
+      const entry = AclRecord.read(reader);
+      const to = reader.offset;
+      entries.push(entry);
+      for (; left > 1 && reader.takesAgain(from, to); left--) entries.push(entry);
+    }
+    return entries;
+  },
+  write: (writer, acl) => (acl === OPEN_ACL ? writer.raw(OPEN_ACL_BYTES) : anyAcl.write(writer, acl)),
+};
+
+/** 68 bytes. `cversion` is what clients see (2 * stored - numChildren); times are ms since 1970. */
+export const Stat = record({
+  czxid: zxid,
+  mzxid: zxid,
+  ctime: long,
+  mtime: long,
+  version: int,
+  cversion: int,
+  aversion: int,
+  /** 0 unless the node is ephemeral. */
+  ephemeralOwner: sessionId,
+  dataLength: int,
+  numChildren: int,
+  pzxid: zxid,
+});
+
+/** 60 bytes, snapshots only. `cversion` is the stored counter; `ephemeralOwner` also marks container and TTL nodes. */
+export const StatPersisted = record({
+  czxid: zxid,
+  mzxid: zxid,
+  ctime: long,
+  mtime: long,
+  version: int,
+  cversion: int,
+  aversion: int,
+  ephemeralOwner: sessionId,
+  pzxid: zxid,
+});
+
+// ---- writes
+
+/** Also create2 and createContainer. */
+export const CreateRequest = record({ path: ustring, data: buffer, acl: aclList, flags: int });
+/** `ttl` in ms. */
+export const CreateTTLRequest = record({
+  path: ustring,
+  data: buffer,
+  acl: aclList,
+  flags: int,
+  ttl: clampedLong,
+});
+export const CreateResponse = record({ path: ustring });
+/** Response to create2, createContainer and createTTL. */
+export const Create2Response = record({ path: ustring, stat: Stat });
+export const DeleteRequest = record({ path: ustring, version: int });
+export const SetDataRequest = record({ path: ustring, data: buffer, version: int });
+export const SetDataResponse = record({ stat: Stat });
+/** `version` is compared with aversion. */
+export const SetACLRequest = record({ path: ustring, acl: aclList, version: int });
+export const SetACLResponse = record({ stat: Stat });
+/** Only inside multi. */
+export const CheckVersionRequest = record({ path: ustring, version: int });
+/** Answered with a GetDataResponse. A null list was not given, which differs from an empty one. */
+export const ReconfigRequest = record({
+  joiningServers: nullableUstring,
+  leavingServers: nullableUstring,
+  newMembers: nullableUstring,
+  curConfigId: clampedLong,
+});
+/** Forwarded by a learner to its leader when a client opens a session. */
+export const CreateSessionRequest = record({ timeOut: int });
+
+// ---- reads
+
+export const ExistsRequest = record({ path: ustring, watch: bool });
+export const ExistsResponse = record({ stat: Stat });
+export const GetDataRequest = record({ path: ustring, watch: bool });
+export const GetDataResponse = record({ data: buffer, stat: Stat });
+export const GetACLRequest = record({ path: ustring });
+export const GetACLResponse = record({ acl: aclList, stat: Stat });
+/** Also getChildren2. */
+export const GetChildrenRequest = record({ path: ustring, watch: bool });
+export const GetChildrenResponse = record({ children: vector(ustring) });
+export const GetChildren2Response = record({ children: vector(ustring), stat: Stat });
+export const SyncRequest = record({ path: ustring });
+export const SyncResponse = record({ path: ustring });
+/** Null, blank and "/" select all ephemeral nodes of the session. */
+export const GetEphemeralsRequest = record({ prefixPath: nullableUstring });
+export const GetEphemeralsResponse = record({ ephemerals: vector(ustring) });
+export const GetAllChildrenNumberRequest = record({ path: ustring });
+export const GetAllChildrenNumberResponse = record({ totalNumber: int });
+export const ClientInfo = record({ authScheme: ustring, user: ustring });
+export const WhoAmIResponse = record({ clientInfo: vector(ClientInfo) });
+
+// ---- watches
+
+export const AddWatchRequest = record({ path: ustring, mode: int });
+/** `type` is a WatcherType. */
+export const CheckWatchesRequest = record({ path: ustring, type: int });
+export const RemoveWatchesRequest = record({ path: ustring, type: int });
+export const SetWatches = record({
+  relativeZxid: zxid,
+  dataWatches: vector(ustring),
+  existWatches: vector(ustring),
+  childWatches: vector(ustring),
+});
+export const SetWatches2 = record({
+  relativeZxid: zxid,
+  dataWatches: vector(ustring),
+  existWatches: vector(ustring),
+  childWatches: vector(ustring),
+  persistentWatches: vector(ustring),
+  persistentRecursiveWatches: vector(ustring),
+});
+
+// ---- multi (see multi.ts)
+
+export const MultiHeader = record({ type: int, done: bool, err: int });
+
+// ---- ensemble
+
+/** Data of FOLLOWERINFO and OBSERVERINFO. Old peers send 8 bytes (no protocolVersion) or 12 (no configVersion). */
+export const LearnerInfo = record({
+  serverid: long,
+  protocolVersion: trailing(int),
+  configVersion: trailing(long),
+});

@@ -1,0 +1,105 @@
+/**
+ * Reads zoo.cfg and myid and checks that the data directories are usable, so that a failure to start is reported in one
+ * sentence.
+ */
+import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../../server/config/config.ts";
+import { SERVER_MODES } from "../disk/disk.ts";
+import { StartError } from "../start-error.ts";
+
+export { StartError } from "../start-error.ts";
+
+/**
+ * @param properties Java system properties; the file has precedence
+ * @throws ConfigError for wrong settings, StartError for files that cannot be read
+ */
+export function loadConfig(file: string, properties: ReadonlyMap<string, string> = new Map()): ParsedConfig {
+  const parsed = parseConfig(readText(file, "configuration"), file, readText, properties);
+  if (parsed.config.standalone) return parsed;
+  return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
+}
+
+/** @returns null if the file does not exist. @throws StartError if it cannot be read */
+export function readIfThere(file: string): string | null {
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return null;
+    throw new StartError(codeOf(error), `Cannot read ${file}: ${reason(error)}.`, { cause: error });
+  }
+}
+
+function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
+  try {
+    return readFileSync(file, encoding);
+  } catch (error) {
+    throw new StartError(codeOf(error), `Cannot read the ${what} ${file}: ${reason(error)}.`, { cause: error });
+  }
+}
+
+/**
+ * Creates `version-2` below dataDir and dataLogDir if necessary. @throws StartError if one of them cannot be read and
+ * written
+ */
+export function prepareDirectories(config: { readonly dataDir: string; readonly dataLogDir: string }): void {
+  for (const [key, directory] of [
+    ["dataDir", config.dataDir],
+    ["dataLogDir", config.dataLogDir],
+  ] as const) {
+    const versioned = join(directory, "version-2");
+    try {
+      makeDirectory(versioned, SERVER_MODES.directory);
+      accessSync(versioned, constants.R_OK | constants.W_OK | constants.X_OK);
+    } catch (error) {
+      throw new StartError(codeOf(error), `Cannot use ${versioned} (${key}): ${reason(error)}.`, { cause: error });
+    }
+  }
+}
+
+/**
+ * Creates a directory with its parents. Node's own `recursive` option never returns if a directory cannot be created in
+ * an existing one, as in /proc. `mode` does not apply to the parents.
+ */
+export function makeDirectory(path: string, mode = 0o777): void {
+  const parent = dirname(path);
+  if (parent !== path && !isMade(path, mode)) {
+    makeDirectory(parent);
+    if (!isMade(path, mode)) mkdirSync(path, mode);
+  }
+}
+
+/** Returns false if the parent is missing. Another server may create the same parents at the same time. */
+function isMade(path: string, mode: number): boolean {
+  try {
+    mkdirSync(path, mode);
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return false;
+    if (codeOf(error) !== "EEXIST" || !statSync(path).isDirectory()) throw error;
+  }
+  return true;
+}
+
+/** The message for a failed start, instead of a stack trace; null for internal errors. */
+export function startFailure(error: unknown): string | null {
+  return error instanceof ConfigError || error instanceof StartError ? error.message : null;
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? "UNKNOWN";
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such file or directory",
+  EACCES: "permission denied",
+  EPERM: "not permitted",
+  EISDIR: "it is a directory",
+  ENOTDIR: "a part of the path is not a directory",
+  EEXIST: "a file is in the way",
+  EROFS: "the file system is read-only",
+  ENOSPC: "the disk is full",
+};
+
+function reason(error: unknown): string {
+  return REASONS[codeOf(error)] ?? (error as Error).message;
+}

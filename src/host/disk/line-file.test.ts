@@ -1,0 +1,71 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import type { Report } from "../../common/io/environment.ts";
+import { LineFile } from "./line-file.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "zoetrope-trace-"));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+test("lines are in the file at the end of their turn, and a restarted server appends to them", () => {
+  const path = join(directory, "trace");
+  const first = new LineFile(path, "trace", () => {});
+  first.add("[1]\n");
+  first.add("[2]\n");
+  expect(readFileSync(path, "utf8")).toBe("");
+  first.flush();
+  expect(readFileSync(path, "utf8")).toBe("[1]\n[2]\n");
+  first.close();
+  const second = new LineFile(path, "trace", () => {});
+  second.add("[1]\n");
+  second.close();
+  expect(readFileSync(path, "utf8")).toBe("[1]\n[2]\n[1]\n");
+});
+
+test("the incomplete line of a process that was killed is removed", () => {
+  const path = join(directory, "torn");
+  const torn = `[2,"${"x".repeat(100_000)}`;
+  for (const [before, kept] of [
+    [`[1]\n${torn}`, "[1]\n"],
+    [torn, ""],
+  ] as const) {
+    writeFileSync(path, before);
+    const next = new LineFile(path, "trace", () => {});
+    next.add("[1]\n");
+    next.close();
+    expect(readFileSync(path, "utf8")).toBe(`${kept}[1]\n`);
+  }
+});
+
+test("a file that cannot be opened is reported once, and the server continues", () => {
+  const reports: Report[] = [];
+  const file = new LineFile(join(directory, "missing", "trace"), "trace", (report) => reports.push(report));
+  file.add("[1]\n");
+  file.flush();
+  file.close();
+  expect(reports).toMatchObject([{ level: "error", message: expect.stringContaining("no trace is written: ENOENT") }]);
+});
+
+test.each(["/dev/full", "/dev/null/file"])("lines that %s does not take can go elsewhere", (path) => {
+  const lines: string[] = [];
+  const file = new LineFile(
+    path,
+    "audit file",
+    () => {},
+    (text) => lines.push(text),
+  );
+  for (const line of ["a\n", "b\n"]) {
+    file.add(line);
+    file.flush();
+  }
+  expect(lines).toEqual(["a\n", "b\n"]);
+});
+
+test("other users cannot read a new file", () => {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-lines-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "audit");
+  new LineFile(path, "audit file", () => {}).close();
+  expect(statSync(path).mode & 0o007).toBe(0);
+});

@@ -1,0 +1,101 @@
+/**
+ * Shows the running charts in Stately's inspector: a stream of xstate's inspection messages, and a page that passes them
+ * to the inspector. Only that page loads anything from another site.
+ */
+import type { WebSocket } from "ws";
+import { Inspection } from "../../common/charts/inspection.ts";
+import type { ServerView } from "../../server/admin/view.ts";
+import { refused } from "./admin-server.ts";
+import type { HttpRoute } from "./http-service.ts";
+import { INSPECTION_PATH } from "./web-clients.ts";
+
+const INSPECTOR = "https://stately.ai/inspect";
+/** Keeps the connection open while no chart changes. */
+const PING_MS = 10_000;
+/** A receiver that lags behind by this much is disconnected. */
+const MOST_UNSENT_BYTES = 2 ** 22;
+
+export function sendInspection(view: ServerView, webSocket: WebSocket): void {
+  const inspection = new Inspection({
+    server: view.config.serverId,
+    wallMs: () => view.wallMs(),
+    send: (message) => {
+      if (webSocket.bufferedAmount > MOST_UNSENT_BYTES) webSocket.terminate();
+      else webSocket.send(JSON.stringify(message, withoutBigInt));
+    },
+  });
+  const { running, end } = view.watchCharts((...step) => inspection.step(...step));
+  const pings = setInterval(() => webSocket.ping(), PING_MS);
+  webSocket.on("error", () => webSocket.terminate());
+  webSocket.on("close", () => {
+    clearInterval(pings);
+    end();
+  });
+  for (const { name, state, content } of running) inspection.actor(name, state, content);
+}
+
+export function inspectorRoute(): HttpRoute {
+  return {
+    path: "/inspector",
+    handle: (request) =>
+      refused(request) ?? { headers: { "content-type": "text/html; charset=utf-8" }, body: INSPECTOR_PAGE },
+  };
+}
+
+/** JSON.stringify throws for these, and an inspection must never harm its server. */
+function withoutBigInt(_key: string, value: unknown): unknown {
+  return typeof value === "bigint" ? String(value) : value;
+}
+
+/** The inspector asks its parent for messages when it is loaded. `?with=host:port,…` adds other servers. */
+const INSPECTOR_PAGE = `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:,">
+<title>Zoetrope: inspector</title>
+<style>
+:root { color-scheme: light dark; font: 15px/1.5 system-ui, sans-serif; }
+body { display: flex; flex-direction: column; height: 100vh; margin: 0; }
+p { margin: 8px 16px; }
+iframe { flex: 1; border: 0; }
+</style>
+</head>
+<body>
+<p id="note" aria-live="polite">Stately's inspector is loaded from stately.ai.</p>
+<iframe title="Stately's inspector" src="${INSPECTOR}"></iframe>
+<script>
+const inspector = document.querySelector("iframe").contentWindow;
+const waiting = [];
+let target = null;
+const pass = (message) => (target === null ? waiting.push(message) : inspector.postMessage(message, target));
+addEventListener("message", ({ source, origin, data }) => {
+  if (source !== inspector || data?.type !== "@statelyai.connected") return;
+  target = origin;
+  for (const message of waiting.splice(0)) pass(message);
+});
+const others = new URL(location.href).searchParams.get("with")?.split(",") ?? [];
+for (const address of [location.host, ...others]) {
+  const socket = new WebSocket((location.protocol === "https:" ? "wss://" : "ws://") + address + "${INSPECTION_PATH}");
+  let opened = false;
+  socket.onopen = () => (opened = true);
+  socket.onmessage = ({ data }) => pass(JSON.parse(data));
+  // A page cannot read why a WebSocket was refused, only whether the server answers at all.
+  socket.onclose = () => {
+    const tell = (text) => () => (document.getElementById("note").textContent = address + " " + text);
+    fetch("//" + address + "/commands/ruok", { mode: "no-cors" }).then(
+      opened
+        ? tell("has closed the connection. Reload this page to see its charts again.")
+        : tell(
+            "does not send its charts to this page: " +
+              "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.",
+          ),
+      tell("does not answer. Reload this page when the server runs again."),
+    );
+  };
+}
+</script>
+</body>
+</html>
+`;

@@ -1,0 +1,73 @@
+import type { IncomingMessage } from "node:http";
+import { expect, test } from "vitest";
+import type { ServerId } from "../../../spec/vocabulary.ts";
+import type { HandOverView, ServerView } from "../../server/admin/view.ts";
+import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
+import type { Caller } from "./http-service.ts";
+import { handOverRoute } from "./leadership-transfer-route.ts";
+
+interface Asked {
+  readonly view?: Partial<ServerView>;
+  readonly method?: string;
+  readonly query?: string;
+}
+
+const id = (number: number): ServerId => number as ServerId;
+const handOver = (refusal: string | null): HandOverView => ({ successor: id(2), ended: true, refusal });
+
+/** Asks server 1, which leads servers 1 and 2. `ordered`: the successors that it was given. */
+async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
+  const server = exampleServer("leader", memberConfig);
+  const ordered: number[] = [];
+  const route = handOverRoute({
+    path: "/commands/lead",
+    server: { ...server, view: { ...server.view, leaderId: () => id(1), ...view } },
+    order: (successor) => ordered.push(successor),
+  });
+  const request = { method };
+  const answer = await route.handle(
+    request as IncomingMessage,
+    new URL(`http://localhost/commands/lead${query}`),
+    {} as Caller,
+  );
+  const { error } =
+    answer.body === "" ? { error: "" } : (JSON.parse(answer.body as string) as { error: string | null });
+  return { status: answer.status ?? 200, error, ordered };
+}
+
+test.each<[string, Asked, number, string]>([
+  ["a page or a crawler that follows links", { method: "GET" }, 405, ""],
+  ["a request without a server", { query: "" }, 400, "The number of a server is missing: ?server=N"],
+  ["the leader's own number", { query: "?server=1" }, 409, "Server 1 already leads"],
+  ["a standalone server", { view: { mode: () => "standalone" } }, 409, "This server belongs to no ensemble"],
+  [
+    "a follower",
+    { view: { mode: () => "follower", leaderId: () => id(3) } },
+    421,
+    "Only the leader can do this: server 3",
+  ],
+  [
+    "a leader that is doing it already",
+    { view: { handOver: () => ({ successor: id(3), ended: false, refusal: null }) } },
+    409,
+    "The leadership is just being handed over to server 3",
+  ],
+])("refused without an order: %s", async (_, asked, status, error) => {
+  expect(await ask(asked)).toEqual({ status, error, ordered: [] });
+});
+
+test("the answer names the new leader", async () => {
+  const refused = await ask({ view: { handOver: () => handOver("server 2 is unreachable") } });
+  expect(refused).toEqual({
+    status: 409,
+    error: "The leader has not changed: server 2 is unreachable",
+    ordered: [2],
+  });
+  const leaders = (after: number): Partial<ServerView> => {
+    let asked = 0;
+    return { handOver: () => handOver(null), leaderId: () => id(asked++ === 0 ? 1 : after) };
+  };
+  expect(await ask({ view: leaders(2) })).toEqual({ status: 200, error: null, ordered: [2] });
+  const other = await ask({ view: leaders(3) });
+  expect(other).toEqual({ status: 500, error: "Server 3 was elected instead of server 2", ordered: [2] });
+});

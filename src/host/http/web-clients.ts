@@ -1,0 +1,67 @@
+/**
+ * WebSockets for pages: ZooKeeper's client protocol for the live page (src/web/live), which is a normal client with the
+ * address of the browser, so that the usual ACLs apply; and the inspection of charts.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import type { WebSocket } from "ws";
+import type { ServerConfig } from "../../server/config/config.ts";
+import { foreignPage, isLoopback, missingTls, nameIn, type Site } from "./callers.ts";
+import type { Upgrade } from "./http-service.ts";
+
+export const CLIENT_PATH = "/client";
+export const INSPECTION_PATH = "/inspection";
+
+/** Larger requests are sent in several messages. */
+const MAX_MESSAGE_BYTES = 2 ** 20;
+
+/** A proxy need not add any of these, which is why `zoetrope.adminClients=local` is not the default. */
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|x-envoy-.*)$/;
+
+export interface WebClientsOptions {
+  readonly config: Pick<ServerConfig, "adminClients" | "clientPort" | "clientTls">;
+  readonly site: Site;
+  /** Accepts a client; `carrier` is the connection that carries the WebSocket. */
+  readonly join: (stream: Duplex, carrier: Socket) => void;
+  /** Sends the inspection of the charts. */
+  readonly inspect: (webSocket: WebSocket) => void;
+}
+
+export function webClients({ config, site, join, inspect }: WebClientsOptions): Upgrade {
+  return async (request, socket, carrier) => {
+    const refusal = refusalOf(request, carrier, config, site);
+    if (refusal !== null) return refuse(socket, refusal);
+    const { WebSocketServer, createWebSocketStream } = await import("ws");
+    const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MAX_MESSAGE_BYTES });
+    sockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
+      if (request.url === INSPECTION_PATH) inspect(webSocket);
+      else join(createWebSocketStream(webSocket), carrier);
+    });
+  };
+}
+
+/** Returns why this caller may not be a client, or null if it may. */
+export function refusalOf(
+  { url = "", headers }: Pick<IncomingMessage, "url" | "headers">,
+  carrier: Socket,
+  config: WebClientsOptions["config"],
+  site: Site,
+): string | null {
+  if (url !== CLIENT_PATH && url !== INSPECTION_PATH)
+    return `Only ${CLIENT_PATH} and ${INSPECTION_PATH} are WebSockets`;
+  if (config.adminClients === "none") return "zoetrope.adminClients=none: no clients here";
+  if (headers.origin === undefined) return "Only for pages, and the Origin header is missing";
+  const refusal = foreignPage(headers, site) ?? missingTls(carrier, config);
+  if (refusal !== null || config.adminClients === "all") return refusal;
+  const proxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
+  if (!proxied && isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host))) return null;
+  return "Only browsers on the server's own machine may be clients, at localhost (zoetrope.adminClients=local)";
+}
+
+function refuse(socket: Duplex, reason: string): void {
+  const body = `${reason}.\n`;
+  socket.end(
+    `HTTP/1.1 403 Forbidden\r\ncontent-type: text/plain\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
+  );
+}

@@ -1,0 +1,38 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Report } from "../../common/io/environment.ts";
+import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
+import { warnWhileNotServing } from "./not-serving.ts";
+
+test("a server that cannot serve logs the reason after two checks, then once per minute", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { view } = exampleServer(null, memberConfig);
+  let mode: ReturnType<typeof view.mode> = "leader";
+  const reports: Report[] = [];
+  const stop = warnWhileNotServing(
+    { ...view, mode: () => mode, unreachable: () => memberConfig.servers.slice(1, 2) },
+    (report) => void reports.push(report),
+  );
+  vi.advanceTimersByTime(60_000);
+  expect(reports).toEqual([]);
+  mode = null;
+  vi.advanceTimersByTime(10_000);
+  expect(reports).toEqual([]);
+  vi.advanceTimersByTime(10_000);
+  expect(reports).toMatchObject([
+    {
+      level: "warn",
+      message: "this server does not serve clients",
+      data: { why: expect.stringContaining("Not connected to: server 2") },
+    },
+  ]);
+  vi.advanceTimersByTime(60_000);
+  expect(reports).toHaveLength(2);
+  mode = "follower";
+  vi.advanceTimersByTime(120_000);
+  expect(reports).toHaveLength(2);
+  mode = null;
+  stop();
+  vi.advanceTimersByTime(120_000);
+  expect(reports).toHaveLength(2);
+});

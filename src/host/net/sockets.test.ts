@@ -1,0 +1,150 @@
+import dns from "node:dns";
+import { connect, Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { freePorts } from "../../../model-tests/support/ports.ts";
+import type { Input } from "../../common/io/inputs-and-effects.ts";
+import { SlabPool } from "../../common/io/slab.ts";
+import { Sockets } from "./sockets.ts";
+import { plain } from "./transport.ts";
+
+function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
+  const inputs: Input[] = [];
+  const told: string[] = [];
+  const made = new Sockets({
+    deliver: (input) => void inputs.push(input),
+    report: ({ message }) => void told.push(message),
+    transports: {
+      client: plain,
+      secureClient: plain,
+      election: plain,
+      quorum: plain,
+      observerMaster: plain,
+      close: () => {},
+    },
+    clientBacklog: -1,
+    bindRetries: 1,
+  });
+  onTestFinished(() => made.closeAll());
+  return { sockets: made, inputs, told };
+}
+
+test("a server whose host name cannot be resolved yet listens as soon as it can", async () => {
+  const [port] = await freePorts(1);
+  let resolves = false;
+  const lookup = vi.spyOn(dns, "lookup").mockImplementation(((_host: string, ...rest: unknown[]) => {
+    const done = rest.at(-1) as (error: Error | null, address?: unknown, family?: number) => void;
+    const all = (rest[0] as { all?: boolean }).all === true;
+    if (!resolves) done(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
+    else if (all) done(null, [{ address: "127.0.0.1", family: 4 }]);
+    else done(null, "127.0.0.1", 4);
+  }) as unknown as typeof dns.lookup);
+  onTestFinished(() => lookup.mockRestore());
+  const { sockets: host, inputs, told } = sockets();
+  host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
+  await vi.waitUntil(() => told.length > 0);
+  expect(told).toEqual([
+    `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. It is tried again every second.`,
+  ]);
+  resolves = true;
+  await vi.waitUntil(() => inputs.length > 0, { timeout: 5000 });
+  expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
+  const client = connect(port!, "127.0.0.1");
+  await vi.waitUntil(() => inputs.length > 1);
+  client.destroy();
+});
+
+test("an address of another machine causes an error at once", async () => {
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "client", host: "192.0.2.1", number: 2181 });
+  await vi.waitUntil(() => inputs.length > 0);
+  expect(inputs).toEqual([{ type: "LISTEN_FAILED", port: "client", error: "the address is not one of this machine" }]);
+});
+
+test("a port between servers is open at each of its addresses until it is closed", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  const hosts = ["127.0.0.1", "127.0.0.2"];
+  for (const address of hosts) host.listen({ type: "listen", port: "quorum", host: address, number: port! });
+  await vi.waitUntil(() => inputs.length === 2);
+  const reached = (address: string) =>
+    new Promise<boolean>((resolve) => {
+      const client = connect(port!, address, () => resolve(client.destroy() !== null));
+      client.on("error", () => resolve(false));
+    });
+  expect(await Promise.all(hosts.map(reached))).toEqual([true, true]);
+  host.unlisten("quorum");
+  expect(await Promise.all(hosts.map(reached))).toEqual([false, false]);
+});
+
+test("small messages to a peer that does not read do not occupy a whole slab each", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "client", host: "127.0.0.1", number: port! });
+  await vi.waitUntil(() => inputs.length > 0);
+  const client = connect(port!, "127.0.0.1").pause();
+  onTestFinished(() => void client.destroy());
+  await vi.waitUntil(() => inputs.length > 1);
+  const socket = (inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>).socket;
+  // More than fits into the kernel's socket buffer.
+  const zeros = Buffer.alloc(16 * 2 ** 20);
+  host.write(socket, zeros, null);
+  const pool = new SlabPool(65_536, 1000);
+  const texts = Array.from({ length: 500 }, (_, i) => `message ${i};`);
+  for (const text of texts) {
+    const slab = pool.take();
+    host.write(socket, slab.memory.subarray(0, slab.memory.write(text)), slab);
+  }
+  expect(pool.idle).toBe(1);
+  const expected = texts.join("");
+  const received: Buffer[] = [];
+  let left = zeros.length + expected.length;
+  client.on("data", (chunk: Buffer) => {
+    received.push(chunk);
+    left -= chunk.length;
+  });
+  client.resume();
+  await vi.waitUntil(() => left === 0, { timeout: 10_000 });
+  expect(Buffer.concat(received).toString("latin1", zeros.length)).toBe(expected);
+});
+
+test("a connection that this server closes while output waits is reported without an error", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "client", host: "127.0.0.1", number: port! });
+  await vi.waitUntil(() => inputs.length > 0);
+  const client = connect(port!, "127.0.0.1").pause();
+  onTestFinished(() => void client.destroy());
+  await vi.waitUntil(() => inputs.length > 1);
+  const { socket } = inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>;
+  for (let i = 0; i < 32; i++) host.write(socket, Buffer.alloc(2 ** 20), null);
+  host.destroy(socket);
+  await vi.waitUntil(() => inputs.length > 2);
+  expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket }]);
+});
+
+test("a paused connection can be written to after the other side's end, until it is resumed", async () => {
+  const { sockets: host } = sockets();
+  const stream = new Duplex({ allowHalfOpen: false, read: () => {}, write: (_, __, done) => done() });
+  host.join(stream, new Socket());
+  host.pause(1);
+  stream.push(null);
+  stream.read(0);
+  await new Promise(setImmediate);
+  expect([stream.readableEnded, stream.writableEnded]).toEqual([true, false]);
+  host.resume(1);
+  expect(stream.writableEnded).toBe(true);
+});
+
+test("a peer that does not read its election messages is disconnected", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "election", host: "127.0.0.1", number: port! });
+  await vi.waitUntil(() => inputs.length > 0);
+  const client = connect(port!, "127.0.0.1").pause();
+  onTestFinished(() => void client.destroy());
+  await vi.waitUntil(() => inputs.length > 1);
+  for (let i = 0; i < 32; i++) host.write(1, Buffer.alloc(2 ** 20), null);
+  await vi.waitUntil(() => inputs.length > 2);
+  expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket: 1 }]);
+});

@@ -1,0 +1,78 @@
+import type { Cryptography } from "../../common/io/cryptography.ts";
+import type { Reporter } from "../../common/io/environment.ts";
+import type { ListenPort } from "../../common/io/inputs-and-effects.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
+import { endpointsOf, type ServerSpec } from "../../server/config/ensemble/server-address.ts";
+import { LiveContext } from "../tls/live-context.ts";
+import { TlsTransport } from "../tls/tls-transport.ts";
+import { withLogins } from "./quorum-auth.ts";
+import { plain, type Transport } from "./transport.ts";
+
+/** The transport of each port, for both incoming and outgoing connections. */
+export interface Transports extends Readonly<Record<ListenPort, Transport>> {
+  close(): void;
+}
+
+/**
+ * `members`: the present servers of the ensemble.
+ * @throws StartError if the certificates cannot be used
+ */
+export function transportsFor(
+  config: ServerConfig,
+  members: () => readonly ServerSpec[],
+  cryptography: Cryptography,
+  report: Reporter,
+): Transports {
+  const { clientTls, quorumTls, clientPortUnification, sslQuorum, portUnification } = config;
+  const contexts: LiveContext[] = [];
+  const contextOf = (...options: ConstructorParameters<typeof LiveContext>): LiveContext => {
+    const context = new LiveContext(...options);
+    contexts.push(context);
+    return context;
+  };
+  let client = plain;
+  let secureClient = plain;
+  if (config.secureClientPort !== null || clientPortUnification) {
+    const options = {
+      context: contextOf(clientTls, "ssl.", report),
+      settings: clientTls,
+      connects: "plain",
+      acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
+      report,
+    } as const;
+    secureClient = new TlsTransport({ ...options, accepts: "tls", called: "secureClientPort" });
+    if (clientPortUnification) client = new TlsTransport({ ...options, accepts: "both", called: "clientPort" });
+  }
+  let quorum = plain;
+  if (sslQuorum || portUnification) {
+    const verified = quorumTls.clientHostnameVerification ?? quorumTls.hostnameVerification;
+    quorum = new TlsTransport({
+      context: contextOf(quorumTls, "ssl.quorum.", report),
+      settings: { ...quorumTls, clientAuth: "need" },
+      accepts: portUnification ? "both" : "tls",
+      connects: sslQuorum ? "tls" : "plain",
+      acceptedHosts: verified
+        ? () =>
+            members()
+              .flatMap(endpointsOf)
+              .map(({ host }) => host)
+        : null,
+      report,
+      called: "ports for servers",
+    });
+  }
+  const { quorumAuth: auth } = config;
+  const between = (port: "election" | "quorum"): Transport =>
+    auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, report });
+  const learners = between("quorum");
+  return {
+    client,
+    secureClient,
+    election: between("election"),
+    quorum: learners,
+    observerMaster: learners,
+    close() {
+      for (const context of contexts) context.close();
+    },
+  };
+}

@@ -1,0 +1,124 @@
+/**
+ * Formats numbers, dates and connections like the toString methods of Java and ZooKeeper, because monitoring scripts
+ * parse them.
+ */
+
+import { formatSessionId, type SessionId } from "../../../spec/vocabulary.ts";
+import { escapeControls } from "../../common/escape-controls.ts";
+import { bracketed } from "../config/ensemble/server-address.ts";
+import type { ConnectionView } from "./view.ts";
+
+/** A double: `2.0`, `1.5575`, `0.0002`. Java writes the last one as `2.0E-4`, which few monitoring tools can parse. */
+export function javaDouble(value: number): string {
+  if (Number.isNaN(value)) return "NaN";
+  return Number.isInteger(value) ? `${value}.0` : String(value);
+}
+
+/** java.util.Date.toString in UTC: `Sun Nov 22 19:52:29 UTC 2026`. */
+export function javaDate(wallMs: number): string {
+  // toUTCString: `Sun, 22 Nov 2026 19:52:29 GMT`
+  const [weekday, day, month, year, time] = new Date(wallMs).toUTCString().replace(",", "").split(" ");
+  return `${weekday} ${month} ${day} ${time} UTC ${year}`;
+}
+
+/** A long in hex; negative numbers as 64-bit two's complement. */
+export function hexLong(value: number): string {
+  return `0x${value < 0 ? BigInt.asUintN(64, BigInt(value)).toString(16) : value.toString(16)}`;
+}
+
+/** Names of the last operation by op code, as in FinalRequestProcessor. */
+const LAST_OP_NAMES: ReadonlyMap<number, string> = new Map([
+  [-11, "CLOS"],
+  [-10, "SESS"],
+  [1, "CREA"],
+  [2, "DELE"],
+  [3, "EXIS"],
+  [4, "GETD"],
+  [5, "SETD"],
+  [6, "GETA"],
+  [7, "SETA"],
+  [8, "GETC"],
+  [9, "SYNC"],
+  [11, "PING"],
+  [12, "GETC"],
+  [13, "CHEC"],
+  [14, "MULT"],
+  [15, "CREA"],
+  [16, "RECO"],
+  [17, "CHKW"],
+  [18, "REMW"],
+  [19, "CREA"],
+  [20, "DELE"],
+  [21, "CREA"],
+  [22, "MLTR"],
+  [101, "SETW"],
+  [103, "GETE"],
+  [104, "GETACN"],
+  [105, "STW2"],
+  [106, "ADDW"],
+  [107, "HOMI"],
+]);
+
+export function lastOperation(opCode: number): string {
+  return LAST_OP_NAMES.get(opCode) ?? "NA";
+}
+
+/** The interest set of Java NIO: 1 if the connection is being read, plus 4 if output waits for the socket. */
+export function interestOps({ reading, writing }: ConnectionView): number {
+  return (reading ? 1 : 0) | (writing ? 4 : 0);
+}
+
+/** Average of a Java long, rounded towards zero. */
+export function wholeAverage({ count, sum }: { readonly count: number; readonly sum: number }): number {
+  return count === 0 ? 0 : Math.trunc(sum / count);
+}
+
+/** `cons` shows the memory of a connection from this size in bytes on; below it, the line is the same as Apache's. */
+export const NOTABLE_MEMORY_BYTES = 65_536;
+
+/**
+ * One line of stat (brief) or cons (full); see NIOServerCnxn.dumpConnectionInfo. The number in brackets is the interest
+ * set. `memoryBytes`: memory used for this client.
+ */
+export function connectionLine(connection: ConnectionView, full: boolean, memoryBytes = 0): string {
+  const { remote, sessionId, counters, timeoutMs } = connection;
+  const address = ` /${bracketed(remote.host)}:${remote.port}[${interestOps(connection).toString(16)}]`;
+  const brief = `(queued=${counters.outstanding},recved=${counters.received},sent=${counters.sent}`;
+  const memory = memoryBytes < NOTABLE_MEMORY_BYTES ? "" : `,mem=${memoryBytes}`;
+  if (!full || sessionId === (0n as SessionId)) return `${address}${brief}${memory})`;
+  const { latency } = counters;
+  return (
+    `${address}${brief},sid=${formatSessionId(sessionId)},lop=${lastOperation(counters.lastOp)}` +
+    `,est=${counters.establishedMs},to=${timeoutMs},lcxid=${hexLong(counters.lastCxid)},lzxid=${hexLong(counters.lastZxid)}` +
+    `,lresp=${Math.trunc(counters.lastResponseMs)},llat=${counters.lastLatencyMs},minlat=${latency.min}` +
+    `,avglat=${wholeAverage(latency)},maxlat=${latency.max}${memory})`
+  );
+}
+
+/**
+ * Yields a heading and further lines, which are indented by a tab. Control characters are escaped, because the lines may
+ * contain paths that clients have chosen.
+ */
+export function* indented(head: string, lines: Iterable<string>): Generator<string> {
+  yield* escaped("", head, "\n");
+  for (const line of lines) yield* escaped("\t", line, "\n");
+}
+
+/** Escaping a name of a million control characters at once would take too long. */
+const PIECE_CHARACTERS = 8192;
+
+/** Yields `text` in pieces with its control characters escaped, between `before` and `after`. */
+export function escaped(before: string, text: string, after: string): Iterable<string> {
+  return text.length <= PIECE_CHARACTERS ? [before + escapeControls(text) + after] : escapedLong(before, text, after);
+}
+
+function* escapedLong(before: string, text: string, after: string): Generator<string> {
+  yield before;
+  for (let from = 0, to = 0; from < text.length; from = to) {
+    to = from + PIECE_CHARACTERS;
+    // The halves of a surrogate pair must be encoded together.
+    if ((text.codePointAt(to - 1) ?? 0) > 0xffff) to++;
+    yield escapeControls(text.slice(from, to));
+  }
+  yield after;
+}

@@ -1,0 +1,167 @@
+/**
+ * The metrics of this server, with Apache ZooKeeper's names and types (ServerMetrics, ZooKeeperServer.registerMetrics).
+ * mntr, the AdminServer's monitor and the Prometheus endpoint all print this list. Metrics that are not measured here
+ * are omitted rather than reported as 0.
+ */
+import type { Observed } from "../../common/telemetry/counters.ts";
+import type { Distribution } from "../../common/telemetry/series.ts";
+import type { ServerView } from "./view.ts";
+
+export type Labels = Readonly<Record<string, string>>;
+
+interface Named {
+  readonly name: string;
+  readonly labels?: Labels;
+}
+
+export interface NumberMetric extends Named {
+  readonly type: "gauge" | "counter";
+  readonly value: number;
+  /** Whether the value is a Java double, which is printed with a decimal point. */
+  readonly isDouble?: true;
+}
+
+/** In the unit given by the name, otherwise in ms. */
+export interface SummaryMetric extends Named {
+  readonly type: "summary";
+  readonly series: Series;
+  /** Either 0.5 only, or also 0.9 and 0.99; in the latter case, mntr prints percentiles too. */
+  readonly quantiles: readonly number[];
+}
+
+export interface HistogramMetric extends Named {
+  readonly type: "histogram";
+  /** One element more than `boundsSeconds`: the last one counts all larger values. */
+  readonly boundsSeconds: readonly number[];
+  readonly counts: ArrayLike<number>;
+  readonly sumSeconds: number;
+}
+
+export type Metric = NumberMetric | SummaryMetric | HistogramMetric;
+
+export type Series = Pick<Observed<Distribution>, "count" | "sum" | "min" | "max" | "average" | "quantile">;
+
+const MEDIAN = [0.5];
+const QUANTILES = [0.5, 0.9, 0.99];
+
+/** Metrics of the tree and of the role exist only while clients are served. */
+export function metricsOf(view: ServerView): (NumberMetric | SummaryMetric)[] {
+  const gauges = view.mode() === null ? [] : [...serverGauges(view), ...ensembleGauges(view)];
+  return [...gauges, ...countersOf(view), ...summariesOf(view)];
+}
+
+export function gauge(name: string, value: number, labels?: Labels): NumberMetric {
+  return labels === undefined ? { type: "gauge", name, value } : { type: "gauge", name, value, labels };
+}
+
+function serverGauges(view: ServerView): NumberMetric[] {
+  const { counters, host } = view;
+  const clientMemory = view.clientMemory.now();
+  return [
+    gauge("ephemerals_count", view.ephemeralCount()),
+    gauge("num_alive_connections", view.connectionCount()),
+    { type: "gauge", name: "avg_latency", value: counters.latency.average(), isDouble: true },
+    gauge("outstanding_requests", counters.outstanding),
+    gauge("znode_count", view.nodeCount()),
+    gauge("global_sessions", view.sessions.count()),
+    gauge("local_sessions", view.sessions.localCount()),
+    gauge("packets_sent", counters.packetsSent),
+    gauge("packets_received", counters.packetsReceived),
+    gauge("watch_count", view.watches.watchCount()),
+    gauge("min_latency", counters.latency.min),
+    gauge("max_latency", counters.latency.max),
+    gauge("uptime", Math.trunc(view.monotonicMs() - counters.startedAtMs)),
+    gauge("approximate_data_size", view.approximateDataSize()),
+    gauge("open_file_descriptor_count", host.openFileDescriptors()),
+    gauge("max_file_descriptor_count", host.maxFileDescriptors()),
+    gauge("last_client_response_size", counters.responseSize.last),
+    gauge("min_client_response_size", counters.responseSize.min),
+    gauge("max_client_response_size", counters.responseSize.max),
+    gauge("auth_failed_count", counters.authFailed),
+    // Not Apache's.
+    gauge("client_memory_bytes", clientMemory.totalBytes),
+    gauge("client_memory_largest_bytes", clientMemory.largestBytes),
+    gauge("client_memory_limit_bytes", view.clientMemory.limitBytes),
+  ];
+}
+
+/** Metrics of a role disappear when the role ends, so `leader_uptime` identifies the leader. */
+function ensembleGauges(view: ServerView): NumberMetric[] {
+  if (view.config.standalone) return [];
+  const quorumSize = gauge("quorum_size", view.quorumSize());
+  const leader = view.leader();
+  if (leader === null) {
+    const observers = view.observers();
+    return observers === null ? [quorumSize] : [quorumSize, gauge("synced_observers", observers.length)];
+  }
+  const { proposalSize } = view.counters;
+  return [
+    quorumSize,
+    gauge("learners", leader.learners),
+    gauge("synced_followers", leader.syncedFollowers),
+    gauge("synced_non_voting_followers", leader.syncedNonVotingFollowers),
+    gauge("synced_observers", leader.syncedObservers),
+    gauge("pending_syncs", leader.pendingSyncs),
+    gauge("leader_uptime", Math.trunc(view.monotonicMs() - leader.establishedAtMs)),
+    gauge("last_proposal_size", proposalSize.last),
+    gauge("min_proposal_size", proposalSize.min),
+    gauge("max_proposal_size", proposalSize.max),
+  ];
+}
+
+function countersOf({ counters, config }: ServerView): NumberMetric[] {
+  const counter = (name: string, value: number): NumberMetric => ({ type: "counter", name, value });
+  return [
+    counter("connection_request_count", counters.connectionsAccepted),
+    counter("connection_rejected", counters.connectionsRejected),
+    counter("connection_drop_count", counters.connectionsDropped),
+    counter("connection_revalidate_count", counters.sessionsRevalidated),
+    counter("throttled_ops", counters.throttledOps),
+    counter("stale_sessions_expired", counters.sessionsExpired),
+    counter("bytes_received_count", counters.bytesReceived),
+    counter("response_bytes", counters.bytesSent),
+    // A standalone server sends no proposals.
+    counter("proposal_count", config.standalone ? 0 : counters.proposals),
+    counter("commit_count", config.standalone ? 0 : counters.commits),
+    counter("learner_proposal_received_count", counters.proposalMs.count),
+    counter("snapshot_error_count", counters.snapshotsFailed),
+    counter("looking_count", counters.elections),
+    counter("diff_count", counters.diffsSent),
+    counter("snap_count", counters.snapsSent),
+    // Not in Apache: steps of the chart interpreter, about 0 per request.
+    counter("chart_steps", counters.chartSteps),
+  ];
+}
+
+function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
+  const summary = (name: string, series: Series, quantiles = QUANTILES): SummaryMetric => ({
+    type: "summary",
+    name,
+    series,
+    quantiles,
+  });
+  const own = config.standalone ? 0 : counters.updateLatency.count;
+  return [
+    summary("readlatency", counters.readLatency),
+    summary("updatelatency", counters.updateLatency),
+    summary("propagation_latency", counters.propagationMs),
+    summary("proposal_latency", counters.proposalMs),
+    summary("quorum_ack_latency", counters.quorumAckMs),
+    summary("local_write_committed_time_ms", withinOneStep(own)),
+    summary("server_write_committed_time_ms", withinOneStep(Math.max(0, counters.txnsApplied - own))),
+    summary("fsynctime", counters.fsyncMs, MEDIAN),
+    summary("snapshottime", counters.snapshotMs, MEDIAN),
+    summary("dbinittime", counters.recoveryMs, MEDIAN),
+    summary("election_time", counters.electionMs, MEDIAN),
+    // There is no read_per_namespace: finding the namespace would make small reads 5 % slower.
+    ...Array.from(counters.writeSizes.entries(), ([key, series]) => ({
+      ...summary("write_per_namespace", series, MEDIAN),
+      labels: { key },
+    })),
+  ];
+}
+
+/** Time from a commit to its application. Both happen in the same step, so it is always below a millisecond. */
+function withinOneStep(count: number): Series {
+  return { count, sum: 0, min: 0, max: 0, average: () => 0, quantile: () => (count === 0 ? Number.NaN : 0) };
+}

@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import { World } from "../../../model-tests/simulator/world.ts";
+import { MOST_NAMESPACES, NamespaceSizes, OTHER_NAMESPACES } from "../../common/telemetry/namespace-sizes.ts";
+import { exposition } from "./exposition.ts";
+import { FourLetterWords } from "./four-letter-words.ts";
+import { metricsOf } from "./metrics.ts";
+
+test("write sizes are counted by the first element of the path", async () => {
+  const world = new World({ seed: 1, servers: 1, config: "4lw.commands.whitelist=*" });
+  world.start();
+  expect(await world.until(() => world.serving().length === 1, 5000)).toBe(true);
+  const zk = world.client();
+  await world.get(zk.create("/app", "12345"));
+  await world.get(zk.create("/app/node", "1"));
+  await world.get(zk.create("/application"));
+  await world.get(zk.delete("/app/node"));
+  const { server } = world.server(1);
+  const lines = new FourLetterWords(server!).answer("mntr", Buffer.alloc(0))!.split("\n");
+  const found = lines.filter((line) => /^zk_(cnt|sum)_.*_per_namespace/.test(line));
+  expect(found).toEqual([
+    "zk_cnt_app_write_per_namespace\t3",
+    `zk_sum_app_write_per_namespace\t${4 + 5 + 9 + 1 + 9}`,
+    "zk_cnt_application_write_per_namespace\t1",
+    "zk_sum_application_write_per_namespace\t12",
+  ]);
+  expect([...exposition(metricsOf(server!.view))]).toContain('write_per_namespace_count{key="application",} 1.0\n');
+});
+
+test("the number of namespaces is limited", () => {
+  const sizes = new NamespaceSizes();
+  for (let round = 0; round < 2; round++) for (let i = 0; i < 3 * MOST_NAMESPACES; i++) sizes.add(`/n${i}/a`, i);
+  const counts = Array.from(sizes.entries(), ([name, { count }]) => [name, count]);
+  expect(counts.length).toBe(MOST_NAMESPACES + 1);
+  expect(counts.slice(0, 2)).toEqual([
+    ["n0", 2],
+    ["n1", 2],
+  ]);
+  expect(counts.at(-1)).toEqual([OTHER_NAMESPACES, 4 * MOST_NAMESPACES]);
+});
+
+test("a very long name is counted with the others", () => {
+  const sizes = new NamespaceSizes();
+  for (const length of [255, 256]) sizes.add(`/${"x".repeat(length)}/a`, 1);
+  expect(Array.from(sizes.entries(), ([name]) => name)).toEqual(["x".repeat(255), OTHER_NAMESPACES]);
+});

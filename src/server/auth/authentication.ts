@@ -1,0 +1,131 @@
+import type { Id } from "../../../spec/vocabulary.ts";
+import type { Cryptography } from "../../common/io/cryptography.ts";
+import type { Environment } from "../../common/io/environment.ts";
+import type { RemoteAddress, TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import { CLIENT_LOGIN } from "../../common/protocol/digest-md5.ts";
+import type { KerberosLogin } from "../config/security/kerberos-login.ts";
+import type { AuthExchange } from "./auth-exchange.ts";
+import { type DigestConfig, digestIdentities } from "./digest.ts";
+import { DigestMd5Login } from "./digest-md5-login.ts";
+import { GssapiLogin } from "./kerberos/gssapi-login.ts";
+import { KerberosService } from "./kerberos/service.ts";
+import { userName } from "./kerberos/user-name.ts";
+import { subjectOf } from "./x509-subject.ts";
+
+export interface AuthConfig extends DigestConfig {
+  /**
+   * Subject of the certificate whose owner bypasses all ACLs (`X509AuthenticationProvider.superUser`); null if there is
+   * none.
+   */
+  readonly x509SuperUser: string | null;
+  /** Passwords by name of the SASL users; null: SASL logins are disabled. */
+  readonly saslUsers: ReadonlyMap<string, string> | null;
+  /** null: Kerberos logins are disabled. */
+  readonly kerberos: KerberosLogin | null;
+  /** SASL users that bypass all ACLs (`superUser`). */
+  readonly saslSuperUsers: readonly string[];
+  /**
+   * Clients are served only after they have proved an identity of one of these schemes; empty: no login is required
+   * (`enforce.auth.schemes`).
+   */
+  readonly enforcedAuthSchemes: readonly string[];
+  /** Whether a client whose SASL login failed may continue without that identity (`allowSaslFailedClients`). */
+  readonly allowSaslFailedClients: boolean;
+  /**
+   * Accepted names of this ensemble, for clients that state which ensemble they expect (`ensembleAuthName`). Empty: any
+   * name is accepted; null: the scheme "ensemble" is disabled.
+   */
+  readonly ensembleNames: readonly string[] | null;
+}
+
+/**
+ * Determines the identities of a connection: those known from its address and certificate, and those that its client
+ * proves.
+ */
+export class Authentication {
+  readonly #config: AuthConfig;
+  readonly #cryptography: Cryptography;
+  readonly #clock: Pick<Environment, "wallMs">;
+  readonly #kerberos: KerberosService | null;
+
+  /** Identities of the last connection. Consecutive connections often come from one host and share this list. */
+  #lastIds: readonly Id[] = [];
+
+  constructor(config: AuthConfig, cryptography: Cryptography, clock: Pick<Environment, "wallMs">) {
+    this.#config = config;
+    this.#cryptography = cryptography;
+    this.#clock = clock;
+    this.#kerberos = config.kerberos === null ? null : new KerberosService(config.kerberos, cryptography);
+  }
+
+  get enforcedSchemes(): readonly string[] {
+    return this.#config.enforcedAuthSchemes;
+  }
+
+  get enforcesSasl(): boolean {
+    return this.enforcedSchemes.includes("sasl");
+  }
+
+  get toleratesFailedSasl(): boolean {
+    return this.#config.allowSaslFailedClients && !this.enforcesSasl;
+  }
+
+  /** Whether a client with these identities is served. */
+  admits(ids: readonly Id[]): boolean {
+    const { enforcedSchemes } = this;
+    return enforcedSchemes.length === 0 || ids.some(({ scheme }) => enforcedSchemes.includes(scheme));
+  }
+
+  /** The identities of a new connection, before its client has sent anything. */
+  identitiesOf(remote: RemoteAddress, tls: TlsPeer | null): readonly Id[] {
+    if (this.#lastIds[0]?.id !== remote.host) this.#lastIds = [{ scheme: "ip", id: remote.host }];
+    if (tls === null || tls.certificate === null) return this.#lastIds;
+    const id = subjectOf(tls.certificate);
+    const ids = [...this.#lastIds, { scheme: "x509", id }];
+    return id === this.#config.x509SuperUser ? [...ids, { scheme: "super", id }] : ids;
+  }
+
+  /**
+   * The identities that an auth request (opcode 100) adds. null: AUTHFAILED. "elsewhere": the client expects another
+   * ensemble; it is disconnected without an answer, so that it tries its next server instead of giving up.
+   */
+  prove(scheme: string, credentials: Buffer, remote: RemoteAddress): readonly Id[] | null | "elsewhere" {
+    switch (scheme) {
+      case "ip":
+        return [{ scheme, id: remote.host }];
+      case "digest":
+        return digestIdentities(credentials, this.#config, this.#cryptography);
+      case "ensemble":
+        return this.#isMeant(credentials.toString("utf8"));
+      default:
+        return null;
+    }
+  }
+
+  #isMeant(name: string): readonly Id[] | null | "elsewhere" {
+    const { ensembleNames } = this.#config;
+    if (ensembleNames === null) return null;
+    return name === "" || ensembleNames.length === 0 || ensembleNames.includes(name) ? [] : "elsewhere";
+  }
+
+  /**
+   * Starts a login by SASL tokens (opcode 102), of which this is the first. Clients do not name a mechanism, but the
+   * tokens differ. Returns the reason if this server has no such login.
+   */
+  startSasl(token: Buffer): AuthExchange | string {
+    const { saslUsers, kerberos } = this.#config;
+    if (GssapiLogin.isMeant(token)) {
+      if (this.#kerberos === null || kerberos === null)
+        return "it logs in with Kerberos, and this server has no key for that (Krb5LoginModule in a JAAS file)";
+      const identitiesOf = (principal: string): readonly Id[] => this.#saslIdentities(userName(principal, kerberos));
+      return new GssapiLogin(this.#kerberos, this.#cryptography, this.#clock, identitiesOf);
+    }
+    if (saslUsers === null) return "it logs in with a SASL password, and this server has no users with passwords";
+    return new DigestMd5Login(CLIENT_LOGIN, saslUsers, (user) => this.#saslIdentities(user), this.#cryptography);
+  }
+
+  #saslIdentities(user: string): readonly Id[] {
+    const identity: Id = { scheme: "sasl", id: user };
+    return this.#config.saslSuperUsers.includes(user) ? [identity, { scheme: "super", id: "" }] : [identity];
+  }
+}

@@ -1,0 +1,178 @@
+/** Settings for client authentication. */
+import type { HashAlgorithm } from "../../../common/io/cryptography.ts";
+import { type NameRules, parseNameRules } from "../security/auth-to-local.ts";
+import { type KeyRule, key, strict } from "./key-rule.ts";
+import { digest, flag, MEANS_OFF, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
+
+export interface AuthSettings {
+  /** Whether clients can log in with a user name and a password (`DigestAuthenticationProvider.enabled`). */
+  readonly digestLogins: boolean;
+  /**
+   * Hash of user and password. It must be the same on all servers, because ACLs contain the result
+   * (`DigestAuthenticationProvider.digestAlg`).
+   */
+  readonly digestAlgorithm: HashAlgorithm;
+  /** Ids (`user:<base64 of the hash of user:password>`) that bypass all ACLs, separated by commas; null: none. */
+  readonly superDigest: string | null;
+  /** `ensembleAuthName`; null if neither it nor its provider is set. */
+  readonly ensembleNames: readonly string[] | null;
+  /** Certificate subject of the client that bypasses all ACLs; null: none. */
+  readonly x509SuperUser: string | null;
+  /** `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting `enforcedAuthSchemes`. */
+  readonly enforceAuth: boolean;
+  readonly enforceAuthSchemes: readonly string[];
+  readonly sessionRequireClientSaslAuth: boolean;
+  /** Whether a client whose SASL login failed may continue without that identity. */
+  readonly allowSaslFailedClients: boolean;
+  /** File named by Java's `java.security.auth.login.config`: users for SASL logins, and this server's own login. */
+  readonly jaasFile: string | null;
+  /** Section of that file with the client users. */
+  readonly saslServerSection: string;
+  /** File with a line `user=password` for each client user, instead of a JAAS file. */
+  readonly saslUsersFile: string | null;
+  /** File with the secret from which the passwords of sessions are derived. */
+  readonly sessionSecretFile: string | null;
+  /** SASL users that bypass all ACLs. */
+  readonly saslSuperUsers: readonly string[];
+  /** Password of the SASL user "super". */
+  readonly saslSuperPassword: string | null;
+  /** File with the default realm; null: /etc/krb5.conf. */
+  readonly krb5File: string | null;
+  /** Rules for the names of Kerberos principals; null: the default ones. */
+  readonly kerberosNameRules: NameRules | null;
+  /** Whether the identity of `name/host@REALM` lacks `/host` or `@REALM`. */
+  readonly kerberosRemovesHost: boolean;
+  readonly kerberosRemovesRealm: boolean;
+  /** Whether servers log in to each other, and which side requires it. */
+  readonly quorumAuthEnabled: boolean;
+  readonly quorumLearnerRequiresSasl: boolean;
+  readonly quorumServerRequiresSasl: boolean;
+  readonly quorumLearnerSection: string;
+  readonly quorumServerSection: string;
+}
+
+export const AUTH_DEFAULTS: AuthSettings = {
+  digestLogins: true,
+  digestAlgorithm: "sha1",
+  superDigest: null,
+  ensembleNames: null,
+  x509SuperUser: null,
+  enforceAuth: false,
+  enforceAuthSchemes: [],
+  sessionRequireClientSaslAuth: false,
+  allowSaslFailedClients: false,
+  jaasFile: null,
+  saslServerSection: "Server",
+  saslUsersFile: null,
+  sessionSecretFile: null,
+  saslSuperUsers: [],
+  saslSuperPassword: null,
+  krb5File: null,
+  kerberosNameRules: null,
+  kerberosRemovesHost: false,
+  kerberosRemovesRealm: false,
+  quorumAuthEnabled: false,
+  quorumLearnerRequiresSasl: false,
+  quorumServerRequiresSasl: false,
+  quorumLearnerSection: "QuorumLearner",
+  quorumServerSection: "QuorumServer",
+};
+
+const schemes: ValueKind<readonly string[]> = {
+  expected: "a comma separated list of digest, sasl, x509 and ip",
+  parse: (value) => {
+    const list = value.split(",").map((scheme) => scheme.trim());
+    return list.every((scheme) => ["digest", "sasl", "x509", "ip"].includes(scheme)) ? list : undefined;
+  },
+  instead: () => undefined,
+};
+
+/** Hash algorithms by their Java names. */
+const algorithm: ValueKind<HashAlgorithm> = words(
+  "MD5, SHA1, SHA-224, SHA-256, SHA-384, SHA-512 or SHA3-256, -384, -512",
+  {
+    md5: "md5",
+    sha: "sha1",
+    sha1: "sha1",
+    "sha-1": "sha1",
+    "sha-224": "sha224",
+    "sha-256": "sha256",
+    "sha-384": "sha384",
+    "sha-512": "sha512",
+    "sha3-256": "sha3-256",
+    "sha3-384": "sha3-384",
+    "sha3-512": "sha3-512",
+  },
+);
+
+const names: ValueKind<readonly string[]> = {
+  expected: "a comma separated list of names",
+  parse: (value) => value.split(",").map((name) => name.trim()),
+};
+
+const nameRules: ValueKind<NameRules | null> = {
+  expected: "rules like RULE:[2:$1](zk.*)s/zk/admin/ and DEFAULT",
+  parse: (value) => parseNameRules(value) ?? undefined,
+};
+
+export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
+  ["DigestAuthenticationProvider.enabled", key("digestLogins", flag, true)],
+  ["DigestAuthenticationProvider.digestAlg", strict(key("digestAlgorithm", algorithm, true))],
+  ["DigestAuthenticationProvider.superDigest", key("superDigest", digest, true)],
+  ["ensembleAuthName", key("ensembleNames", names, true)],
+  ["X509AuthenticationProvider.superUser", key("x509SuperUser", text("the subject of a certificate"), true)],
+  ["enforce.auth.enabled", strict(key("enforceAuth", flag, true), MEANS_OFF)],
+  ["enforce.auth.schemes", strict(key("enforceAuthSchemes", schemes, true))],
+  ["sessionRequireClientSASLAuth", strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF)],
+  ["allowSaslFailedClients", key("allowSaslFailedClients", flag, true)],
+  ["java.security.auth.login.config", key("jaasFile", text("a file"))],
+  ["sasl.serverconfig", key("saslServerSection", text("a section of the JAAS file"), true)],
+  ["SASLAuthenticationProvider.superPassword", key("saslSuperPassword", { ...text("a password"), secret: true }, true)],
+  // Not a key of Apache ZooKeeper, hence the prefix.
+  ["zoetrope.sasl.users", key("saslUsersFile", text("a file with lines user=password"))],
+  ["zoetrope.sessionSecretFile", strict(key("sessionSecretFile", text("a file with a secret"), true))],
+  ["java.security.krb5.conf", key("krb5File", text("a file"))],
+  ["security.auth_to_local", strict(key("kerberosNameRules", nameRules, true))],
+  ["kerberos.removeHostFromPrincipal", key("kerberosRemovesHost", flag, true)],
+  ["kerberos.removeRealmFromPrincipal", key("kerberosRemovesRealm", flag, true)],
+  ["quorum.auth.enableSasl", key("quorumAuthEnabled", trueFalse)],
+  ["quorum.auth.learnerRequireSasl", key("quorumLearnerRequiresSasl", trueFalse)],
+  ["quorum.auth.serverRequireSasl", key("quorumServerRequiresSasl", trueFalse)],
+  ["quorum.auth.learner.saslLoginContext", key("quorumLearnerSection", text("a section of the JAAS file"))],
+  ["quorum.auth.server.saslLoginContext", key("quorumServerSection", text("a section of the JAAS file"))],
+];
+
+const PROVIDERS = "org.apache.zookeeper.server.auth.";
+const ENSEMBLE_PROVIDER = `${PROVIDERS}EnsembleAuthenticationProvider`;
+const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map((name) => `${name}AuthenticationProvider`);
+
+/** `authProvider.<anything>`: all schemes except "ensemble" are available without it. */
+const authProvider: KeyRule = {
+  field: "saslSuperUsers",
+  expected: `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}: other classes cannot be loaded, because there is no Java here`,
+  property: true,
+  secret: false,
+  apply(settings, value) {
+    if (value === ENSEMBLE_PROVIDER) settings.ensembleNames ??= [];
+    return value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length)) ? "taken" : "wrong";
+  },
+};
+
+/** `superUser` and `superUser.<anything>`. */
+const superUser: KeyRule = {
+  field: "saslSuperUsers",
+  expected: "a SASL user",
+  property: true,
+  secret: false,
+  apply(settings, value) {
+    settings.saslSuperUsers = [...settings.saslSuperUsers, value];
+    return "taken";
+  },
+};
+
+/** Keys that can occur several times. */
+export function repeatableAuthRule(name: string): KeyRule | undefined {
+  const key = name.replace(/^zookeeper\./, "");
+  if (key.startsWith("authProvider.")) return authProvider;
+  return key === "superUser" || key.startsWith("superUser.") ? superUser : undefined;
+}

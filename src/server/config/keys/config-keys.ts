@@ -1,0 +1,245 @@
+/**
+ * Every zoo.cfg key that this server supports, as data: the setting it changes, its default and its valid values. Keys
+ * marked `property` are Java system properties in Apache ZooKeeper, so they can also be written with the prefix
+ * `zookeeper.`.
+ */
+import type { LearnerKind } from "../../../../spec/vocabulary.ts";
+import { ADMIN_DEFAULTS, ADMIN_KEYS, type AdminSettings } from "./admin-keys.ts";
+import { AUDIT_DEFAULTS, AUDIT_KEYS, type AuditSettings } from "./audit-keys.ts";
+import { AUTH_DEFAULTS, AUTH_KEYS, type AuthSettings, repeatableAuthRule } from "./auth-keys.ts";
+import { BUDGET_DEFAULTS, BUDGET_KEYS, type BudgetSettings } from "./budget-keys.ts";
+import { type KeyRule, key } from "./key-rule.ts";
+import { LIMIT_DEFAULTS, LIMIT_KEYS, type LimitSettings } from "./limit-keys.ts";
+import { TLS_DEFAULTS, TLS_KEYS, type TransportSettings } from "./tls-keys.ts";
+import {
+  address,
+  bytes,
+  flag,
+  integer,
+  integerFrom,
+  integerOrDefault,
+  kibibytes,
+  portOrNone,
+  text,
+  trueFalse,
+  wordList,
+  words,
+  yesNo,
+} from "./value-kinds.ts";
+
+/**
+ * Settings with a single key each; config.ts adds the server.N, group.N and weight.N lines. Times in ms, sizes in
+ * bytes.
+ */
+export interface Settings
+  extends AdminSettings,
+    AuditSettings,
+    AuthSettings,
+    BudgetSettings,
+    LimitSettings,
+    TransportSettings {
+  readonly tickTimeMs: number;
+  readonly initLimitTicks: number | null;
+  readonly syncLimitTicks: number | null;
+  readonly connectToLearnerMasterLimitTicks: number | null;
+  readonly dataDir: string | null;
+  readonly dataLogDir: string | null;
+  /** File with the server list, if it is not in zoo.cfg. */
+  readonly dynamicConfigFile: string | null;
+  /** null: no client port is opened, unless the server's own `server.N` line has one. */
+  readonly clientPort: number | null;
+  /** null: all addresses. */
+  readonly clientPortAddress: string | null;
+  readonly clientPortListenBacklog: number;
+  /** null: the role comes from the server list. */
+  readonly peerTypeSet: LearnerKind | null;
+  /** null: 2 ticks, 20 ticks. */
+  readonly minSessionTimeoutSet: number | null;
+  readonly maxSessionTimeoutSet: number | null;
+  readonly electionAlg: number;
+  readonly electionPortBindRetry: number;
+  readonly cnxTimeoutMs: number;
+  readonly quorumListenOnAllIps: boolean;
+  /** Whether server lines may have several addresses. */
+  readonly multiAddressEnabled: boolean;
+  /** Port on which followers serve observers, the same on all servers; null: observers learn from the leader. */
+  readonly observerMasterPort: number | null;
+  /** An observer waits for random times up to these before it looks for a leader again, and before it connects. */
+  readonly observerElectionDelayMs: number;
+  readonly observerReconnectDelayMs: number;
+  /** Whether an address that does not answer within the time below is given up if the server has others. */
+  readonly addressCheckEnabled: boolean;
+  readonly addressCheckTimeoutMs: number;
+  readonly standaloneEnabled: boolean;
+  readonly reconfigEnabled: boolean;
+  readonly readOnlyModeEnabled: boolean;
+  readonly localSessionsEnabled: boolean;
+  readonly localSessionsUpgradingEnabled: boolean;
+  readonly leaderServes: boolean;
+  /** Whether this server logs its txns; only an observer may do without. */
+  readonly syncEnabled: boolean;
+  readonly snapCount: number;
+  readonly preAllocSizeBytes: number;
+  readonly commitLogCount: number;
+  readonly forceSync: boolean;
+  readonly fsyncWarningThresholdMs: number;
+  readonly snapRetainCountSet: number;
+  /**
+   * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a file `initialize`.
+   */
+  readonly autoCreate: boolean;
+  /** Whether logs without any snapshot are replayed onto an empty tree, as after an upgrade from ZooKeeper 3.4. */
+  readonly trustEmptySnapshot: boolean;
+  /** 0 = no automatic purge. */
+  readonly purgeIntervalHours: number;
+  readonly fourLetterWordWhitelist: readonly string[];
+  readonly juteMaxBuffer: number;
+  /** Bytes by which a txn may exceed juteMaxBuffer; null: the same size again. */
+  readonly juteMaxBufferExtra: number | null;
+  readonly enforceQuota: boolean;
+  readonly extendedTypesEnabled: boolean;
+  readonly digestEnabled: boolean;
+  readonly skipAcl: boolean;
+  readonly containerCheckIntervalMs: number;
+  /** File to which a trace for `npm run check:traces` is appended; null: no trace. */
+  readonly traceFile: string | null;
+}
+
+export type MutableSettings = { -readonly [K in keyof Settings]: Settings[K] };
+
+export const DEFAULTS: Settings = {
+  ...AUTH_DEFAULTS,
+  ...TLS_DEFAULTS,
+  ...BUDGET_DEFAULTS,
+  tickTimeMs: 3000,
+  initLimitTicks: null,
+  syncLimitTicks: null,
+  connectToLearnerMasterLimitTicks: null,
+  dataDir: null,
+  dataLogDir: null,
+  dynamicConfigFile: null,
+  clientPort: null,
+  clientPortAddress: null,
+  clientPortListenBacklog: -1,
+  peerTypeSet: null,
+  minSessionTimeoutSet: null,
+  maxSessionTimeoutSet: null,
+  electionAlg: 3,
+  electionPortBindRetry: 3,
+  cnxTimeoutMs: 5000,
+  quorumListenOnAllIps: false,
+  multiAddressEnabled: false,
+  observerMasterPort: null,
+  observerElectionDelayMs: 0,
+  observerReconnectDelayMs: 0,
+  addressCheckEnabled: true,
+  addressCheckTimeoutMs: 1000,
+  standaloneEnabled: true,
+  reconfigEnabled: false,
+  readOnlyModeEnabled: false,
+  localSessionsEnabled: false,
+  localSessionsUpgradingEnabled: false,
+  leaderServes: true,
+  syncEnabled: true,
+  snapCount: 100_000,
+  preAllocSizeBytes: 65_536 * 1024,
+  commitLogCount: 500,
+  forceSync: true,
+  fsyncWarningThresholdMs: 1000,
+  snapRetainCountSet: 3,
+  autoCreate: true,
+  trustEmptySnapshot: false,
+  purgeIntervalHours: 0,
+  fourLetterWordWhitelist: ["srvr"],
+  ...LIMIT_DEFAULTS,
+  juteMaxBuffer: 0xfffff,
+  juteMaxBufferExtra: null,
+  enforceQuota: false,
+  extendedTypesEnabled: false,
+  digestEnabled: true,
+  skipAcl: false,
+  containerCheckIntervalMs: 60_000,
+  ...ADMIN_DEFAULTS,
+  ...AUDIT_DEFAULTS,
+  traceFile: null,
+};
+
+/** The keys as in ZooKeeper's administrator's guide. */
+export const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
+  ...AUTH_KEYS,
+  ...TLS_KEYS,
+  ...BUDGET_KEYS,
+  ["tickTime", key("tickTimeMs", integer(1, "ms"))],
+  ["initLimit", key("initLimitTicks", integer(1, "ticks"))],
+  ["syncLimit", key("syncLimitTicks", integer(1, "ticks"))],
+  ["connectToLearnerMasterLimit", key("connectToLearnerMasterLimitTicks", integer(1, "ticks"))],
+  ["dataDir", key("dataDir", text("a directory"))],
+  ["dataLogDir", key("dataLogDir", text("a directory"))],
+  ["dynamicConfigFile", key("dynamicConfigFile", text("a file with the server.N lines"))],
+  ["clientPort", key("clientPort", portOrNone)],
+  ["clientPortAddress", key("clientPortAddress", address)],
+  ["clientPortListenBacklog", key("clientPortListenBacklog", integerFrom(-1, ""))],
+  [
+    "peerType",
+    key("peerTypeSet", words("participant or observer", { participant: "participant", observer: "observer" })),
+  ],
+  ...LIMIT_KEYS,
+  ["minSessionTimeout", key("minSessionTimeoutSet", integerOrDefault(1, "ms"))],
+  ["maxSessionTimeout", key("maxSessionTimeoutSet", integerOrDefault(1, "ms"))],
+  ["electionAlg", key("electionAlg", words("3, fast leader election, the only one there is", { "3": 3 }))],
+  ["electionPortBindRetry", key("electionPortBindRetry", integer(0, "0 = for ever"), true)],
+  ["cnxTimeout", key("cnxTimeoutMs", integer(1, "ms"), true)],
+  ["observerMasterPort", key("observerMasterPort", portOrNone)],
+  ["observer.election.DelayMs", key("observerElectionDelayMs", integerFrom(0, "ms"), true)],
+  ["observer.reconnectDelayMs", key("observerReconnectDelayMs", integerFrom(0, "ms"), true)],
+  ["multiAddress.enabled", key("multiAddressEnabled", trueFalse, true)],
+  ["multiAddress.reachabilityCheckEnabled", key("addressCheckEnabled", trueFalse, true)],
+  ["multiAddress.reachabilityCheckTimeoutMs", key("addressCheckTimeoutMs", integer(1, "ms"), true)],
+  ["quorumListenOnAllIPs", key("quorumListenOnAllIps", trueFalse)],
+  ["standaloneEnabled", key("standaloneEnabled", trueFalse)],
+  ["reconfigEnabled", key("reconfigEnabled", trueFalse)],
+  ["readonlymode.enabled", key("readOnlyModeEnabled", flag, true)],
+  ["localSessionsEnabled", key("localSessionsEnabled", trueFalse)],
+  ["localSessionsUpgradingEnabled", key("localSessionsUpgradingEnabled", trueFalse)],
+  ["leaderServes", key("leaderServes", yesNo, true)],
+  ["syncEnabled", key("syncEnabled", trueFalse)],
+  ["observer.syncEnabled", key("syncEnabled", flag, true)],
+  ["snapCount", key("snapCount", integerFrom(2, "txns"), true)],
+  ["preAllocSize", key("preAllocSizeBytes", kibibytes, true)],
+  ["commitLogCount", key("commitLogCount", integer(1, "txns"), true)],
+  ["forceSync", key("forceSync", yesNo, true)],
+  ["fsync.warningthresholdms", key("fsyncWarningThresholdMs", integer(1, "ms"), true)],
+  ["autopurge.snapRetainCount", key("snapRetainCountSet", integerFrom(0, "snapshots"))],
+  ["db.autocreate", key("autoCreate", flag, true)],
+  ["snapshot.trust.empty", key("trustEmptySnapshot", flag, true)],
+  ["autopurge.purgeInterval", key("purgeIntervalHours", integerFrom(0, "hours, 0 = never"))],
+  ["4lw.commands.whitelist", key("fourLetterWordWhitelist", wordList, true)],
+  ["jute.maxbuffer", key("juteMaxBuffer", bytes, true)],
+  ["jute.maxbuffer.extrasize", key("juteMaxBufferExtra", integerFrom(0, "bytes"), true)],
+  ["enforceQuota", key("enforceQuota", flag, true)],
+  ["extendedTypesEnabled", key("extendedTypesEnabled", flag, true)],
+  ["digest.enabled", key("digestEnabled", flag, true)],
+  ["skipACL", key("skipAcl", yesNo, true)],
+  ["znode.container.checkIntervalMs", key("containerCheckIntervalMs", integer(1, "ms"), true)],
+  ...ADMIN_KEYS,
+  ...AUDIT_KEYS,
+  // Not a key of Apache ZooKeeper, hence the prefix.
+  ["zoetrope.traceFile", key("traceFile", text("a file"))],
+]);
+
+const PREFIX = "zookeeper.";
+
+export function ruleFor(name: string): KeyRule | undefined {
+  const rule = KEYS.get(name) ?? repeatableAuthRule(name);
+  if (rule !== undefined || !name.startsWith(PREFIX)) return rule;
+  const property = KEYS.get(name.slice(PREFIX.length));
+  return property?.property === true ? property : undefined;
+}
+
+/** Keys of Apache ZooKeeper that have no effect here; the warning distinguishes them from unknown keys. */
+const APACHE_ONLY =
+  /^(zookeeper\.)?(ssl\.|sslQuorumReloadCertFiles$|client\.certReload$|fips-mode$|requestStale|quorum\.auth\.kerberos\.|quorum\.cnxn\.|oraclePath$|metricsProvider\.|snapshot\.|snapSizeLimitInKb$|txnLogSizeLimitInKb$|fastleader\.|nio\.|netty\.|maxResponseCacheSize$|maxGetChildrenResponseCacheSize$|serverCnxnFactory$|request_throttle|largeRequest|maxBatchSize$|flushDelay$|learner\.|leader\.|observer\.|observerMaster\.|jmx\.|tcpKeepAlive$|watchManagerName$|digest\.|minSessionTimeout$|kerberos\.|sasl|DigestAuthenticationProvider\.digestAlg$|preserveEphemerals|commitProcessor|closeSessionTxn\.enabled$|maxCommitsInBatch|serializeLastProcessedZxid)/;
+
+export function isApacheOnly(name: string): boolean {
+  return APACHE_ONLY.test(name);
+}

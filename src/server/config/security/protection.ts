@@ -1,0 +1,98 @@
+/** Checks combinations of security settings. */
+import type { ConfigError } from "../config-error.ts";
+import type { Settings } from "../keys/config-keys.ts";
+import type { SaslLogins } from "./sasl-logins.ts";
+
+type Missing = (key: string, expected: string) => ConfigError;
+
+/** @throws ConfigError if a port would refuse every client, or would not protect anything */
+export function checkTransports(settings: Settings, missing: Missing, warn: (warning: string) => void): void {
+  const { secureClientPort, clientPortUnification, clientTls, sslQuorum, portUnification, quorumTls } = settings;
+  const certificate = "a file with the server's certificate and private key (PEM or PKCS#12)";
+  if (secureClientPort !== null || clientPortUnification) {
+    const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
+    if (clientTls.keyStoreLocation === null)
+      throw missing("ssl.keyStore.location", `${certificate}, because ${why} is set`);
+    if (clientTls.clientAuth !== "none" && clientTls.trustStoreLocation === null)
+      warn(
+        `there is no ssl.trustStore.location, so no client's certificate is accepted (ssl.clientAuth=${clientTls.clientAuth}).`,
+      );
+  }
+  if (sslQuorum || portUnification) {
+    const why = sslQuorum ? "sslQuorum" : "portUnification";
+    if (quorumTls.keyStoreLocation === null)
+      throw missing("ssl.quorum.keyStore.location", `${certificate}, because ${why} is set`);
+    if (quorumTls.trustStoreLocation === null)
+      throw missing(
+        "ssl.quorum.trustStore.location",
+        `the certificates that servers are signed by, because ${why} is set`,
+      );
+  }
+  checkRevocation(settings, missing);
+  if (settings.adminEnabled && settings.adminNeedClientAuth) checkAdminCertificates(settings, missing, warn);
+}
+
+/** @throws ConfigError if revocation lists are named but would not be checked */
+export function checkRevocation({ clientTls, quorumTls }: Settings, missing: Missing): void {
+  for (const [key, { crl, crlLocation }] of Object.entries({ "ssl.crl": clientTls, "ssl.quorum.crl": quorumTls }))
+    if (crlLocation !== null && !crl)
+      throw missing(`${key}=true`, `it, or the lists in zoetrope.${key}.location would not be checked`);
+}
+
+function checkAdminCertificates(settings: Settings, missing: Missing, warn: (warning: string) => void): void {
+  const why = "because admin.needClientAuth is set";
+  if (settings.quorumTls.trustStoreLocation === null)
+    throw missing(
+      "ssl.quorum.trustStore.location",
+      `the certificates that the AdminServer's clients are signed by, ${why}`,
+    );
+  if (settings.adminForceHttps) return;
+  if (!settings.adminPortUnification) throw missing("admin.forceHttps=true", `it, ${why} and HTTP has no certificates`);
+  warn("admin.needClientAuth keeps nobody out until admin.forceHttps=true is set: admin.portUnification allows HTTP.");
+}
+
+/**
+ * Schemes of which a client must have authenticated with at least one; empty: none. `sessionRequireClientSASLAuth`
+ * overrides the others. As in Apache ZooKeeper, a server that requires SASL without a file of users starts, but serves
+ * nobody.
+ */
+export function enforcedAuthSchemes(
+  settings: Settings,
+  { saslUsers, kerberos }: SaslLogins,
+  missing: Missing,
+  warn: (warning: string) => void,
+): readonly string[] {
+  const { sessionRequireClientSaslAuth, enforceAuth, enforceAuthSchemes } = settings;
+  if (!sessionRequireClientSaslAuth && !enforceAuth) {
+    if (enforceAuthSchemes.length > 0)
+      warn("enforce.auth.schemes keeps nobody out until enforce.auth.enabled=true is set.");
+    return [];
+  }
+  const schemes = sessionRequireClientSaslAuth ? ["sasl"] : enforceAuthSchemes;
+  if (schemes.length === 0)
+    throw missing(
+      "enforce.auth.schemes",
+      "the schemes that clients may log in by, because enforce.auth.enabled is set",
+    );
+  if (schemes.includes("sasl") && saslUsers === null && kerberos === null) {
+    const file = settings.jaasFile ?? settings.saslUsersFile;
+    if (file !== null)
+      throw missing(
+        `a SASL user in ${file}`,
+        `one in section ${settings.saslServerSection}, because clients have to log in by SASL`,
+      );
+    warn(
+      "clients have to log in by SASL, and none can, because no java.security.auth.login.config names a file with users.",
+    );
+  }
+  if (schemes.includes("x509") && settings.secureClientPort === null && !settings.clientPortUnification)
+    throw missing("secureClientPort", "a port for TLS, because clients have to show certificates");
+  return schemes;
+}
+
+export function aclSchemes(settings: Settings, { saslUsers, kerberos }: SaslLogins): readonly string[] {
+  const schemes = settings.digestLogins ? ["digest", "ip"] : ["ip"];
+  if (settings.secureClientPort !== null || settings.clientPortUnification) schemes.push("x509");
+  if (saslUsers !== null || kerberos !== null) schemes.push("sasl");
+  return schemes;
+}

@@ -1,0 +1,107 @@
+/** Reads the SASL users from the files named by the settings. */
+
+import type { ReadFile } from "../config.ts";
+import { ConfigError, type Place } from "../config-error.ts";
+import type { Settings } from "../keys/config-keys.ts";
+import { parseProperties } from "../properties.ts";
+import { JaasError, type LoginModule, parseJaasFile } from "./jaas-file.ts";
+import { type KerberosLogin, readKerberosLogin } from "./kerberos-login.ts";
+
+export interface SaslLogins {
+  /** Passwords by user, for clients; null: SASL logins of clients are disabled. */
+  readonly saslUsers: ReadonlyMap<string, string> | null;
+  /** null: clients cannot log in with Kerberos. */
+  readonly kerberos: KerberosLogin | null;
+  /** null: servers do not log in to each other. */
+  readonly quorumAuth: QuorumAuth | null;
+}
+
+export interface QuorumAuth {
+  /** Name and password with which this server logs in when it connects to another; null: it does not log in. */
+  readonly login: { readonly username: string; readonly password: string } | null;
+  /** Passwords by user, for incoming connections of other servers. */
+  readonly users: ReadonlyMap<string, string>;
+  /** Whether to refuse connections without a login. */
+  readonly required: boolean;
+}
+
+type Sections = ReadonlyMap<string, readonly LoginModule[]>;
+
+/** @throws ConfigError, and errors of `readFile` */
+export function readSaslLogins(settings: Settings, place: (key: string) => Place, readFile: ReadFile): SaslLogins {
+  const { jaasFile, saslUsersFile, saslServerSection, saslSuperPassword } = settings;
+  const sections = jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"));
+  const users = new Map<string, string>();
+  let kerberos: KerberosLogin | null = null;
+  for (const module of sections?.get(saslServerSection) ?? [])
+    if (isKerberos(module)) kerberos = readKerberosLogin(module, settings, readFile);
+    else addUsers(users, module, jaasFile as string);
+  if (saslUsersFile !== null)
+    for (const { key, value } of parseProperties(readFile(saslUsersFile, "list of SASL users"))) users.set(key, value);
+  if (users.size > 0 && saslSuperPassword !== null) users.set("super", saslSuperPassword);
+  return {
+    saslUsers: users.size === 0 ? null : users,
+    kerberos,
+    quorumAuth: quorumAuthOf(settings, sections, place),
+  };
+}
+
+function sectionsIn(file: string, text: string): Sections {
+  try {
+    return parseJaasFile(text);
+  } catch (error) {
+    if (!(error instanceof JaasError)) throw error;
+    const key = "java.security.auth.login.config";
+    throw new ConfigError({ file, line: null }, key, file, "a JAAS file", `${error.message}.`);
+  }
+}
+
+/** Reads `user_<name>=<password>` of DigestLoginModule. */
+function addUsers(users: Map<string, string>, { name, options }: LoginModule, file: string): void {
+  refuseOtherModules(name, file);
+  for (const [key, value] of options) if (key.startsWith("user_")) users.set(key.slice("user_".length), value);
+}
+
+function isKerberos({ name }: LoginModule): boolean {
+  return name.endsWith("Krb5LoginModule");
+}
+
+function refuseOtherModules(name: string, file: string): void {
+  if (name.endsWith(".DigestLoginModule")) return;
+  const problem = name.endsWith("Krb5LoginModule")
+    ? "Kerberos is not supported between servers; use org.apache.zookeeper.server.auth.DigestLoginModule or TLS (sslQuorum)."
+    : `the login module ${name} is not supported; org.apache.zookeeper.server.auth.DigestLoginModule is.`;
+  throw new ConfigError({ file, line: null }, "java.security.auth.login.config", name, "another module", problem);
+}
+
+function quorumAuthOf(settings: Settings, sections: Sections | null, place: (key: string) => Place): QuorumAuth | null {
+  const { quorumAuthEnabled, quorumLearnerRequiresSasl, quorumServerRequiresSasl } = settings;
+  const demand = (key: string, needed: string) =>
+    new ConfigError(place(key), key, "true", `${needed}=true as well, set on all servers before`);
+  if (quorumServerRequiresSasl && !quorumLearnerRequiresSasl)
+    throw demand("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl");
+  if (quorumLearnerRequiresSasl && !quorumAuthEnabled)
+    throw demand("quorum.auth.learnerRequireSasl", "quorum.auth.enableSasl");
+  if (!quorumAuthEnabled) return null;
+  const section = (name: string): readonly LoginModule[] => {
+    const modules = sections?.get(name) ?? [];
+    for (const module of modules) refuseOtherModules(module.name, settings.jaasFile as string);
+    if (modules.length > 0) return modules;
+    const key = "quorum.auth.enableSasl";
+    throw new ConfigError(place(key), key, "true", `a section ${name} in the file of java.security.auth.login.config`);
+  };
+  const users = new Map<string, string>();
+  for (const module of section(settings.quorumServerSection)) addUsers(users, module, settings.jaasFile as string);
+  const [learner] = section(settings.quorumLearnerSection) as [LoginModule];
+  const username = learner.options.get("username") ?? "";
+  const password = learner.options.get("password") ?? "";
+  if (quorumLearnerRequiresSasl && !learner.options.has("password")) {
+    const file = { file: settings.jaasFile as string, line: null };
+    throw new ConfigError(file, "password", null, `one in section ${settings.quorumLearnerSection}`);
+  }
+  return {
+    login: quorumLearnerRequiresSasl ? { username, password } : null,
+    users,
+    required: quorumServerRequiresSasl,
+  };
+}

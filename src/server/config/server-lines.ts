@@ -1,0 +1,148 @@
+/**
+ * The lines of the server list: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in its
+ * `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
+ */
+import type { ServerId } from "../../../spec/vocabulary.ts";
+import { ConfigError, type Place, placeText } from "./config-error.ts";
+import { endpointsOf, parseServerSpec, SERVER_SPEC_SHAPE, type ServerSpec } from "./ensemble/server-address.ts";
+import type { PropertyEntry } from "./properties.ts";
+
+const MAX_SERVER_ID = 2 ** 31 - 1;
+
+/** Reads the lines of one server list and remembers their locations for messages. */
+export class ServerLines {
+  readonly groups = new Map<number, readonly ServerId[]>();
+  readonly weights = new Map<ServerId, number>();
+  /** Zxid of the last reconfig; 0: none, or unknown. */
+  version = 0;
+  readonly #specs = new Map<ServerId, ServerSpec>();
+  readonly #places = new Map<string, Place>();
+
+  /** Sorted by id. */
+  get servers(): readonly ServerSpec[] {
+    return [...this.#specs.values()].sort((a, b) => a.id - b.id);
+  }
+
+  /** Location of a key, if it belongs to the server list. */
+  placeOf(key: string): Place | undefined {
+    return this.#places.get(key);
+  }
+
+  /** Reads a line if it belongs to the server list; returns whether it does. @throws ConfigError */
+  take(file: string, { key, value, line }: PropertyEntry): boolean {
+    const [, kind, number] = /^(server|group|weight)\.(.*)$/.exec(key) ?? [];
+    if (kind === undefined) return false;
+    const place = { file, line };
+    const fail = (expected: string) => new ConfigError(place, key, value, expected);
+    this.#places.set(key, place);
+    if (kind === "group") {
+      const members = value.split(":").map((part) => parseServerId(part.trim()));
+      if (!/^\d+$/.test(number!) || members.includes(null)) throw fail("group.N=id:id:…, such as group.1=1:2:3");
+      this.groups.set(Number(number), members as ServerId[]);
+      return true;
+    }
+    const id = parseServerId(number!);
+    if (kind === "weight") {
+      if (id === null || !/^\d{1,9}$/.test(value)) throw fail("weight.N=W with W a whole number of at least 0");
+      this.weights.set(id, Number(value));
+      return true;
+    }
+    if (id === null) throw fail(`server.N with N a whole number from 0 to ${MAX_SERVER_ID}`);
+    const spec = parseServerSpec(id, value);
+    if (spec === null) throw fail(SERVER_SPEC_SHAPE);
+    if (endpointsOf(spec).some(({ quorumPort, electionPort }) => quorumPort === electionPort))
+      throw fail("two different ports for the quorum and the election");
+    this.#specs.set(id, spec);
+    return true;
+  }
+
+  /** @returns warnings @throws ConfigError if lines contradict each other */
+  check(extendedTypes: boolean): string[] {
+    this.#checkSessionBytes(extendedTypes);
+    this.#checkGroups();
+    return this.#sharedPorts();
+  }
+
+  /**
+   * A session id begins with the lowest byte of its server's id, so two servers with the same byte could issue the same
+   * session id. With `extendedTypes`, the byte 0xff marks the owners of TTL znodes (EphemeralType).
+   */
+  #checkSessionBytes(extendedTypes: boolean): void {
+    const taken = new Map<number, ServerId>();
+    for (const { id } of this.servers) {
+      const byte = id & 0xff;
+      const fail = (expected: string) => this.#wrong(`server.${id}`, "…", expected);
+      if (extendedTypes && byte === 0xff)
+        throw fail("with extendedTypesEnabled no number whose lowest byte is 255, because TTL znodes use it");
+      const other = taken.get(byte);
+      if (other !== undefined)
+        throw fail(
+          `numbers that differ by no multiple of 256, because ${other} and ${id} would give out the same session ids`,
+        );
+      taken.set(byte, id);
+    }
+  }
+
+  #checkGroups(): void {
+    const groupOf = new Map<ServerId, number>();
+    const known = new Set(this.servers.map((server) => server.id));
+    for (const [group, members] of this.groups) {
+      for (const id of members) {
+        const fail = (expected: string) => this.#wrong(`group.${group}`, members.join(":"), expected);
+        if (!known.has(id)) throw fail(`members of the server list; there is no server.${id}`);
+        if (groupOf.has(id)) throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
+        groupOf.set(id, group);
+      }
+    }
+    for (const [id, weight] of this.weights)
+      if (!known.has(id)) throw this.#wrong(`weight.${id}`, String(weight), "a member of the server list");
+    if (this.groups.size === 0) return;
+    for (const server of this.servers)
+      if (server.kind === "participant" && !groupOf.has(server.id))
+        throw this.#wrong(`server.${server.id}`, "…", "every participant in a group when there are groups");
+  }
+
+  /** Warns about ports that two servers on the same host share, since only one of them can listen. */
+  #sharedPorts(): string[] {
+    const taken = new Map<string, string>();
+    const warnings: string[] = [];
+    const claim = (host: string, port: number, key: string, role: string) => {
+      const use = `the ${role} port of ${key}`;
+      const other = taken.get(`${host} ${port}`);
+      if (other === undefined) taken.set(`${host} ${port}`, use);
+      else warnings.push(`${placeText(this.#places.get(key)!)}: ${host}:${port} is ${use}, but also ${other}.`);
+    };
+    for (const server of this.servers) {
+      const key = `server.${server.id}`;
+      for (const { host, quorumPort, electionPort } of endpointsOf(server)) {
+        claim(host, quorumPort, key, "quorum");
+        claim(host, electionPort, key, "election");
+      }
+      if (server.client !== null) claim(server.client.host ?? server.host, server.client.port, key, "client");
+    }
+    return warnings;
+  }
+
+  #wrong(key: string, value: string, expected: string): ConfigError {
+    return new ConfigError(this.#places.get(key)!, key, value, expected);
+  }
+}
+
+export function parseServerId(text: string): ServerId | null {
+  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID ? (Number(text) as ServerId) : null;
+}
+
+/**
+ * The version at the end of a dynamic file's name: `zoo.cfg.dynamic.100000003` has version 0x100000003. 0 for other
+ * names (QuorumPeerConfig.getVersionFromFilename).
+ */
+export function versionInName(file: string): number {
+  return parseVersion(file.slice(file.lastIndexOf(".") + 1)) ?? 0;
+}
+
+/** Hexadecimal, without 0x. */
+export function parseVersion(text: string): number | null {
+  return /^[0-9a-fA-F]{1,14}$/.test(text) && Number.parseInt(text, 16) <= Number.MAX_SAFE_INTEGER
+    ? Number.parseInt(text, 16)
+    : null;
+}

@@ -1,0 +1,167 @@
+/**
+ * acceptedEpoch and currentEpoch: one decimal number each, replaced atomically (AtomicFileOutputStream). Durable means:
+ * content synced before the rename, directory synced after it. The second line of currentEpoch is our own extension,
+ * which Apache ZooKeeper does not read and removes with its next write: the server lists that decided the epoch
+ * (src/server/replication/membership/joint-configuration.ts).
+ *
+ * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is
+ * overwritten in place with one sync. This matters because an election waits for four of these writes.
+ */
+import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
+import type { DiskClient } from "./disk-client.ts";
+import type { EpochKind, StorageFailure } from "./storage-facts.ts";
+
+const MAX_FILE_BYTES = 16_384;
+
+/** `epoch` is null if the file does not exist. Content that is not a number is reported as a failure. */
+export type EpochRead = (failure: StorageFailure | null, epoch: Epoch | null, note: string | null) => void;
+
+/** The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid content. */
+export function parseEpoch(bytes: Buffer): Epoch | null {
+  const text = bytes.toString("latin1").split(/\r?\n/, 1)[0] ?? "";
+  if (text === String(NO_EPOCH)) return NO_EPOCH;
+  if (!/^\d{1,10}$/.test(text)) return null;
+  const epoch = Number(text);
+  return epoch <= MAX_EPOCH ? (epoch as Epoch) : null;
+}
+
+/** The second line of the file. */
+function parseNote(bytes: Buffer): string | null {
+  return bytes.toString("utf8").split(/\r?\n/, 2)[1] || null;
+}
+
+interface EpochWrite {
+  readonly kind: EpochKind;
+  readonly epoch: Epoch;
+  readonly note: string | null;
+  readonly done: () => void;
+  readonly failed: (failure: StorageFailure) => void;
+}
+
+/** File names are hexadecimal, epoch files decimal. */
+const WAY_OUT =
+  "The data is whole: stop all servers, put the epoch of the newest log file (the digits of its name before the last eight, as a decimal number: log.1500000001 is of epoch 21) into currentEpoch and acceptedEpoch of each, and start them again.";
+
+export class EpochFiles {
+  readonly #disk: DiskClient;
+  readonly #failed: (failure: StorageFailure) => void;
+  readonly #queue: EpochWrite[] = [];
+  readonly #whenQuiet: (() => void)[] = [];
+  /** Number of writes that have not been reported as done. */
+  underWay = 0;
+  /** Kinds whose temporary file is known not to exist. */
+  readonly #clean = new Set<EpochKind>();
+  /** Content of the files, by name, as read or written here. */
+  readonly #contents = new Map<string, Buffer>();
+
+  constructor(disk: DiskClient, failed: (failure: StorageFailure) => void) {
+    this.#disk = disk;
+    this.#failed = failed;
+  }
+
+  /**
+   * Writes one file at a time, in the order of the calls. `failed` is told first about a failure; nothing is written
+   * after one.
+   */
+  write(kind: EpochKind, epoch: Epoch, note: string | null, done: () => void, failed = this.#failed): void {
+    this.underWay++;
+    this.#queue.push({ kind, epoch, note, done, failed });
+    if (this.#queue.length === 1) this.#next();
+  }
+
+  /** Calls back when no write is under way, at once if there is none. Never after a failure. */
+  whenQuiet(callback: () => void): void {
+    if (this.#queue.length === 0) callback();
+    else this.#whenQuiet.push(callback);
+  }
+
+  /** `listed`: whether the directory contains the file. A missing file is not a failure. */
+  read(file: string, listed: boolean, done: EpochRead): void {
+    this.#contents.delete(file);
+    if (!listed) return done(null, null, null);
+    this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (failure, bytes) => {
+      if (failure !== null) return done(failure, null, null);
+      this.#contents.set(file, bytes);
+      const epoch = parseEpoch(bytes);
+      if (epoch !== null) return done(null, epoch, parseNote(bytes));
+      const named = Number.parseInt(bytes.toString("latin1"), 10);
+      if (named > MAX_EPOCH) {
+        const beyond = `snap/${file} names epoch ${named}, which no ensemble can have reached. ${WAY_OUT}`;
+        return done({ code: "BAD_EPOCH_FILE", message: beyond, file: `snap/${file}`, offset: 0 }, null, null);
+      }
+      const message = `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}. Which epoch this server promised is unknown. ${WAY_OUT}`;
+      done({ code: "BAD_EPOCH_FILE", message, file: `snap/${file}`, offset: 0 }, null, null);
+    });
+  }
+
+  /**
+   * Like `read`, but the content is synced before it is returned, because this server's promises to others depend on
+   * it.
+   */
+  readDurable(file: EpochKind, listed: boolean, done: EpochRead): void {
+    this.read(file, listed, (failure, epoch, note) => {
+      if (failure !== null || !this.#contents.has(file)) return done(failure, epoch, note);
+      // A process that was killed while overwriting a digit may have left the new digit only in the page cache. This
+      // writes no data, so it also succeeds on a full disk.
+      this.#disk.write("snap", file, 0, [], { sync: true, patient: true }, (unsynced) => done(unsynced, epoch, note));
+    });
+  }
+
+  #next(): void {
+    const next = this.#queue[0];
+    if (next === undefined) {
+      for (const callback of this.#whenQuiet.splice(0)) callback();
+      return;
+    }
+    const { kind, epoch, note } = next;
+    const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
+    const at = onlyDifference(this.#contents.get(kind), bytes);
+    if (at !== null) return this.#overwrite(next, bytes, at);
+    if (this.#clean.has(kind)) return this.#replace(next, bytes);
+    // An interrupted write may have left a longer number, whose last digits would remain.
+    this.#disk.remove("snap", temporary(kind), (failure) => {
+      if (failure !== null) return next.failed(failure);
+      this.#clean.add(kind);
+      this.#replace(next, bytes);
+    });
+  }
+
+  #overwrite({ kind, failed }: EpochWrite, bytes: Buffer, at: number): void {
+    const digit = [bytes.subarray(at, at + 1)];
+    this.#disk.write("snap", kind, at, digit, { sync: true, patient: true }, (failure) => {
+      if (failure !== null) return failed(failure);
+      this.#written(kind, bytes);
+    });
+  }
+
+  #replace({ kind, failed }: EpochWrite, bytes: Buffer): void {
+    this.#disk.write("snap", temporary(kind), 0, [bytes], { sync: true, patient: true }, (failure) => {
+      if (failure !== null) return failed(failure);
+      this.#disk.rename("snap", temporary(kind), kind, (renameFailure) => {
+        if (renameFailure !== null) return failed(renameFailure);
+        this.#written(kind, bytes);
+      });
+    });
+  }
+
+  #written(kind: EpochKind, bytes: Buffer): void {
+    this.#contents.set(kind, bytes);
+    // The write stays in the queue until `done` returns, so that a write requested by `done` does not start twice.
+    this.underWay--;
+    this.#queue[0]?.done();
+    this.#queue.shift();
+    this.#next();
+  }
+}
+
+/** Position of the only byte in which the two differ; null if several bytes or the lengths differ. */
+function onlyDifference(before: Buffer | undefined, after: Buffer): number | null {
+  if (before === undefined || before.length !== after.length) return null;
+  let at = 0;
+  while (at < after.length - 1 && before[at] === after[at]) at++;
+  return before.subarray(at + 1).equals(after.subarray(at + 1)) ? at : null;
+}
+
+function temporary(kind: EpochKind): string {
+  return `${kind}.tmp`;
+}

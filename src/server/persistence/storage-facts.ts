@@ -1,0 +1,155 @@
+/** The facts that storage reports to the server, and its configuration. */
+import type { StorageFailure } from "../../../spec/storage/recovery-setup.ts";
+import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
+import type { Txn } from "../../common/protocol/txn.ts";
+import type { ServerCounters } from "../../common/telemetry/counters.ts";
+
+export type EpochKind = "acceptedEpoch" | "currentEpoch";
+
+export type { StorageFailure };
+
+/**
+ * count: enough txns were logged since the last snapshot. sync: the tree came from a leader and replaces the history on
+ * disk.
+ */
+export type SnapshotReason = "count" | "sync";
+
+export type StorageFact =
+  /**
+   * The database has been loaded from snapshot and log. `lastZxid` is NO_ZXID for an empty directory that is not
+   * trusted. Epochs are those of `lastZxid` if the server keeps no epoch files (standalone).
+   */
+  | {
+      readonly type: "RECOVERED";
+      readonly lastZxid: Zxid;
+      readonly currentEpoch: Epoch;
+      readonly acceptedEpoch: Epoch;
+      /**
+       * The zxid passed to `truncate`; null after `recover`. `lastZxid` can be smaller: then this server never had the
+       * txns in between, and a DIFF is not sufficient.
+       */
+      readonly truncatedTo: Zxid | null;
+      /** The second line of currentEpoch, if any; also set for a standalone server. */
+      readonly note?: string;
+      /**
+       * Only with `marksCommits`: the last zxid that is known to be committed, and the later txns of the log, which are
+       * not in the database.
+       */
+      readonly commits?: KnownCommits;
+    }
+  /** Everything appended up to this zxid is durable. Sent once per group, in order. */
+  | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
+  | { readonly type: "EPOCH_WRITTEN"; readonly kind: EpochKind; readonly epoch: Epoch }
+  /** The note in currentEpoch has been changed. */
+  | { readonly type: "NOTE_WRITTEN" }
+  /** The snapshot is complete, durable, and has its final name. */
+  | { readonly type: "SNAPSHOT_TAKEN"; readonly reason: SnapshotReason; readonly zxid: Zxid }
+  /** Final: storage writes and acknowledges nothing more, and only a new process may read the disk again. */
+  | ({ readonly type: "STORAGE_FAILED" } & StorageFailure);
+
+/** All facts but the one that every write waits for. */
+export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
+
+/** Note in currentEpoch: this server acknowledged its whole history alone, before it joined an ensemble. */
+export const STANDALONE_NOTE = "standalone";
+
+export interface LoggedTxn {
+  readonly zxid: Zxid;
+  readonly entry: Buffer;
+}
+
+export interface KnownCommits {
+  readonly upTo: Zxid;
+  readonly beyond: readonly LoggedTxn[];
+}
+
+export interface StorageConfig {
+  /** Whether to keep acceptedEpoch and currentEpoch, as quorum peers do; a standalone server ignores them. */
+  readonly epochFiles: boolean;
+  /**
+   * Whether dataLogDir differs from dataDir. If so, a snapshot among the logs or a log among the snapshots stops the
+   * start.
+   */
+  readonly separateLogDir: boolean;
+  /**
+   * Txns after which a snapshot is due. The actual number is chosen at random between half and all of it, so that the
+   * servers of an ensemble do not all write at once.
+   */
+  readonly snapCount: number;
+  /** Log size in bytes after which a snapshot is due, randomized in the same way. */
+  readonly snapSizeLimitBytes: number;
+  /** Bytes by which a log file is extended at a time; 0 = no preallocation. */
+  readonly preAllocSizeBytes: number;
+  /** Number of snapshots that a purge keeps. */
+  readonly snapRetainCount: number;
+  /** false = acknowledge without fsync (`forceSync=no`): a power failure may then lose acknowledged txns. */
+  readonly forceSync: boolean;
+  /** Log writes that take longer are reported. */
+  readonly fsyncWarningThresholdMs: number;
+  /** Whether to write the digest section into snapshots and to expect it there (`digest.enabled`). */
+  readonly digestEnabled: boolean;
+  /**
+   * Whether empty directories start with an empty tree at zxid 0 (`db.autocreate`); otherwise they do only if the file
+   * `initialize` exists.
+   */
+  readonly autoCreate: boolean;
+  /** Whether to start from logs without any snapshot (`snapshot.trust.empty`). */
+  readonly trustEmptySnapshot: boolean;
+  /**
+   * false: nothing is written except acceptedEpoch, and the history continues only in memory (`syncEnabled=false`).
+   * Only for observers, whose acks are not counted.
+   */
+  readonly logsTxns: boolean;
+  /** Whether to store the last committed zxid, and to apply only committed txns at a start (`readonlymode.enabled`). */
+  readonly marksCommits: boolean;
+}
+
+export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
+  epochFiles: true,
+  separateLogDir: false,
+  snapCount: 100_000,
+  snapSizeLimitBytes: 4 * 2 ** 30,
+  preAllocSizeBytes: 64 * 2 ** 20,
+  snapRetainCount: 3,
+  forceSync: true,
+  fsyncWarningThresholdMs: 1000,
+  digestEnabled: true,
+  autoCreate: true,
+  trustEmptySnapshot: false,
+  logsTxns: true,
+  marksCommits: false,
+};
+
+/** Durations in ms of log writes (including fsync), snapshots and recoveries. */
+export type StorageCounters = Pick<
+  ServerCounters,
+  "fsyncMs" | "slowFsyncs" | "snapshotMs" | "snapshotsFailed" | "recoveryMs"
+>;
+
+/**
+ * Receives each txn that recovery replays, oldest first. `entry` stays valid; it is a view into the chunk that was
+ * read.
+ */
+export type ReplayedTxn = (txn: Txn, entry: Buffer) => void;
+
+/**
+ * Why reading the log for a learner ended. All but `complete` mean that a snapshot must be sent; only `failed` can
+ * occur after entries were returned.
+ */
+export type LogReadingEnd = "complete" | "missing" | "gap" | "tooLarge" | "failed";
+
+/** Receives the entries of the log, oldest first. */
+export interface LogVisitor {
+  /**
+   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to pause until `resume`
+   * (after the very first entry, one more may follow before the pause).
+   */
+  entry(zxid: Zxid, entry: Buffer): boolean;
+  end(outcome: LogReadingEnd): void;
+}
+
+export interface LogReading {
+  resume(): void;
+  /** Ends the reading; the visitor is not called any more. */
+  cancel(): void;
+}

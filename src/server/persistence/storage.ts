@@ -1,0 +1,421 @@
+/**
+ * Everything that a server keeps on disk: txn log, snapshots, epoch files. It does no I/O itself: it emits effects,
+ * receives their results, and reports facts to the rest of the server.
+ *
+ * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync the content of the
+ * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
+ */
+import { type Epoch, formatZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { assert } from "../../common/assert.ts";
+import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { DiskEffect } from "../../common/io/disk-io.ts";
+import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { Database } from "../tree/database.ts";
+import { CommitMark } from "./commit-mark.ts";
+import { DiskClient } from "./disk-client.ts";
+import { EpochFiles } from "./epoch-files.ts";
+import { cutLogAfter } from "./log/log-cut.ts";
+import { LogReader } from "./log/log-reader.ts";
+import { LogWriter } from "./log/log-writer.ts";
+import { Purge } from "./purge.ts";
+import { Recovery } from "./recovery.ts";
+import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
+import type {
+  EpochKind,
+  LogReading,
+  LogVisitor,
+  RareFact,
+  ReplayedTxn,
+  SnapshotReason,
+  StorageConfig,
+  StorageCounters,
+  StorageFact,
+  StorageFailure,
+} from "./storage-facts.ts";
+import { traceFact } from "./trace-fact.ts";
+
+export interface StorageOptions {
+  readonly database: Database;
+  /** Returns the effects array of the present step. */
+  readonly effects: () => { push(effect: DiskEffect): unknown };
+  readonly fact?: (fact: StorageFact) => void;
+  /** Called for every txn that recovery applies from the log (to fill the committed log). */
+  readonly replayed?: ReplayedTxn;
+  readonly report: Reporter;
+  readonly environment: Environment;
+  /**
+   * Earliest monotonic time in ms at which the present disk result can have been ready; default: now. See StepClock.
+   */
+  readonly earliestMs?: () => number;
+  readonly config: StorageConfig;
+  readonly stepped?: ChartSteps;
+  readonly tracer?: Tracer | null;
+  /** Receives measurements. */
+  readonly counters?: StorageCounters;
+}
+
+export interface StorageListener {
+  /** Everything appended up to this zxid is durable. Called once per group, in order. */
+  appended(upTo: Zxid): void;
+  fact(fact: RareFact): void;
+}
+
+export class Storage {
+  /** Whether appended txns and received snapshots are written. If not, `append` is never answered. */
+  readonly logsTxns: boolean;
+  /** Receives the results of disk effects. */
+  readonly disk: DiskClient;
+  readonly #options: StorageOptions;
+  /** Receives facts that the rest of the server may rely on. */
+  listener: StorageListener;
+  readonly #tracer: Tracer | null;
+  readonly #log: LogWriter;
+  readonly #epochs: EpochFiles;
+  /** null if `marksCommits` is off. */
+  readonly #mark: CommitMark | null;
+  readonly #readers = new Set<LogReader>();
+  #recovery: Recovery | null = null;
+  /** A recovery requested while another one is under way. Only the outcome of the last one is reported. */
+  #recoverAgain: { readonly truncateTo: Zxid | null } | null = null;
+  #replayedCount = 0;
+  #snapshot: SnapshotWriter | null = null;
+  #purge: Purge | null = null;
+  /** A purge was requested or cancelled during a recovery and starts after it. */
+  #purgeWaits = false;
+  /** A snapshot is due when the log contains this many txns or this many bytes. */
+  #dueTxns = 0;
+  #dueBytes = 0;
+  /** Recovery has finished, so txns may be appended. */
+  #ready = false;
+  /** Storage has failed or was closed. */
+  #over = false;
+
+  constructor(options: StorageOptions) {
+    const { config, environment, report } = options;
+    this.#options = options;
+    this.logsTxns = config.logsTxns;
+    this.#tracer = options.tracer ?? null;
+    const { fact = () => {} } = options;
+    this.listener = { fact, appended: (upTo) => fact({ type: "LOG_APPENDED", upTo }) };
+    this.disk = new DiskClient(options.effects, { report, environment });
+    this.#log = new LogWriter({
+      disk: this.disk,
+      config,
+      environment,
+      earliestMs: options.earliestMs ?? (() => environment.monotonicMs()),
+      report,
+      counters: options.counters ?? null,
+      appended: (upTo) => {
+        if (this.#tracer !== null) this.#tracer.persisted("LOG_APPENDED", upTo);
+        this.listener.appended(upTo);
+      },
+      failed: (failure) => this.#fail(failure),
+    });
+    this.#mark = config.marksCommits ? new CommitMark(this.disk) : null;
+    this.#epochs = new EpochFiles(this.disk, (failure) => this.#fail(failure));
+    this.#drawThresholds();
+  }
+
+  /**
+   * Empties the database and loads snapshot and log into it, once pending writes are done. Ends with RECOVERED or
+   * STORAGE_FAILED.
+   */
+  recover(): void {
+    this.#recover(null);
+  }
+
+  /** TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the disk. */
+  truncate(zxid: Zxid): void {
+    this.#recover(zxid);
+  }
+
+  /**
+   * Queues an encoded txn (header, record and digest, as in a PROPOSAL). It is durable when LOG_APPENDED reaches its
+   * zxid.
+   */
+  append(zxid: Zxid, entry: Buffer): void {
+    if (this.#over) return;
+    assert(this.#ready && this.#recovery === null, "Txns are logged only after recovery.");
+    if (this.#tracer !== null) this.#tracer.logged(zxid);
+    if (this.logsTxns) this.#log.append(zxid, entry);
+  }
+
+  /** Called at the end of a turn: writes the collected txns, or does so right after the group that is under way. */
+  flush(): void {
+    if (this.disk.isFull) this.disk.retry();
+    if (this.#log.unwritten > 0) this.#log.flush();
+  }
+
+  /** Last zxid appended or recovered, durable or not. */
+  get lastAppended(): Zxid {
+    return this.#log.lastAppended;
+  }
+
+  /** Everything up to this zxid is durable. */
+  get durable(): Zxid {
+    return this.#log.durable;
+  }
+
+  /** Writes the epoch file atomically. EPOCH_WRITTEN reports that it is durable. */
+  writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
+    if (this.#over) return;
+    // currentEpoch says how recent the history on the disk is. That history does not change.
+    if (kind === "currentEpoch" && !this.logsTxns) return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
+    this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
+  }
+
+  /** Records that a quorum has everything up to this zxid. To be called regularly. */
+  markCommitted(zxid: Zxid): void {
+    if (!this.#over && this.logsTxns) this.#mark?.write(zxid);
+  }
+
+  /**
+   * Changes the note in currentEpoch. NOTE_WRITTEN reports that it is durable. Txns that are appended later are written
+   * after it: the next change of the server list must not be found beside a note that does not know of this one.
+   */
+  writeNote(currentEpoch: Epoch, note: string | null): void {
+    if (this.#over || !this.logsTxns) return;
+    this.#log.hold();
+    this.#epochs.write("currentEpoch", currentEpoch, note, () => {
+      this.#log.release();
+      this.#fact({ type: "NOTE_WRITTEN" });
+    });
+  }
+
+  /**
+   * Whether no recovery, log write or epoch write is under way, so that the disk has everything that memory has. Running
+   * snapshots are ignored, because they add nothing to the log. The exception is a snapshot from a leader: until
+   * SNAPSHOT_TAKEN the disk may still hold the old history.
+   */
+  get isQuiet(): boolean {
+    return this.#recovery === null && this.#epochs.underWay === 0 && this.#log.durable >= this.#log.lastAppended;
+  }
+
+  /** Whether writes are waiting because the disk is full. */
+  get diskIsFull(): boolean {
+    return this.disk.isFull;
+  }
+
+  /** Whether enough was logged since the last snapshot; the caller then calls `snapshot("count")`. */
+  get snapshotDue(): boolean {
+    if (!this.#ready || !this.logsTxns || this.#snapshot !== null || this.#recovery !== null) return false;
+    return this.#log.txns > this.#dueTxns || this.#log.bytes > this.#dueBytes;
+  }
+
+  /**
+   * Writes a fuzzy snapshot of the database in slices, and starts a new log file.
+   * - count: does nothing if a snapshot is already being written. If it fails, the log just stays longer.
+   * - sync: the database came from a leader (SNAP) and replaces the history on disk. A running snapshot is abandoned,
+   *   txns in the log after the database's zxid are removed, and later appends are written after that.
+   */
+  snapshot(reason: SnapshotReason): void {
+    if (this.#over) return;
+    const { config, database } = this.#options;
+    assert(this.#ready && this.#recovery === null, "Snapshots are taken only after recovery.");
+    assert(database.lastProcessedZxid >= ZERO_ZXID, "There is a history to take a snapshot of.");
+    if (!this.logsTxns) {
+      // A snapshot that is written while the tree changes is useless without the log.
+      if (reason === "sync") this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid: database.lastProcessedZxid });
+      return;
+    }
+    this.#drawThresholds();
+    if (reason === "sync") return this.#replaceHistory();
+    if (this.#snapshot !== null) return;
+    this.#log.roll();
+    this.#startSnapshot("count", config.digestEnabled, (failure) => this.#snapshotFailed(failure));
+  }
+
+  /**
+   * Reads the txn log from the newest entry <= `from` up to `to`. `maxBytes`: ends with `tooLarge` if the log files are
+   * larger (snapshotSizeFactor); 0 = no limit. Waits for pending appends, because a quorum of other servers may have
+   * committed a txn that is not yet in this log.
+   */
+  readLog(from: Zxid, to: Zxid, visitor: LogVisitor, maxBytes = 0): LogReading {
+    const reader = new LogReader({
+      disk: this.disk,
+      from,
+      to,
+      maxBytes,
+      active: () => this.#log.active,
+      visitor,
+      closed: (closed) => this.#readers.delete(closed),
+    });
+    this.#readers.add(reader);
+    if (this.#over || this.#recovery !== null) reader.fail();
+    else this.#log.whenDurable(to < this.#log.lastAppended ? to : this.#log.lastAppended, () => reader.start());
+    return reader;
+  }
+
+  /**
+   * Removes the files that no recovery needs any more: all but the newest valid snapshots, and the logs before the
+   * oldest of these.
+   */
+  purge(): void {
+    if (this.#over || this.#purge !== null) return;
+    this.#purgeWaits = !this.#ready || this.#recovery !== null;
+    if (this.#purgeWaits) return;
+    const { config, report } = this.#options;
+    this.#purge = new Purge(this.disk, config.snapRetainCount, report, () => {
+      this.#purge = null;
+    });
+    this.#purge.start();
+  }
+
+  /** Writes the appended txns, then stops. */
+  close(): void {
+    if (this.#over) return;
+    this.#settle(() => {
+      this.#over = true;
+      this.#log.stop();
+      this.disk.abandon();
+    });
+  }
+
+  #recover(truncateTo: Zxid | null): void {
+    if (this.#over) return;
+    if (this.#recovery !== null) {
+      this.#recoverAgain = { truncateTo };
+      return;
+    }
+    const { database, config, environment, report, replayed, stepped } = this.#options;
+    this.#replayedCount = 0;
+    const sinceMs = environment.monotonicMs();
+    this.#recovery = new Recovery(
+      {
+        disk: this.disk,
+        database,
+        epochs: this.#epochs,
+        mark: this.#mark,
+        config,
+        environment,
+        report,
+        replayed: (txn, entry) => {
+          this.#replayedCount += 1;
+          replayed?.(txn, entry);
+        },
+        settle: (settled) => this.#settle(settled),
+        recovered: ({ lastZxid, currentEpoch, acceptedEpoch }, note, commits) => {
+          this.#options.counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+          this.#recovered(lastZxid, {
+            type: "RECOVERED",
+            lastZxid,
+            currentEpoch,
+            acceptedEpoch,
+            truncatedTo: truncateTo,
+            ...(note === null ? {} : { note }),
+            ...(commits === null ? {} : { commits }),
+          });
+        },
+        failed: (failure) => this.#fail(failure),
+        stepped,
+      },
+      truncateTo,
+    );
+    this.#recovery.start();
+  }
+
+  #recovered(lastZxid: Zxid, fact: RareFact): void {
+    this.#recovery = null;
+    this.#ready = true;
+    // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
+    this.#log.start(lastZxid, this.#replayedCount);
+    const again = this.#recoverAgain;
+    this.#recoverAgain = null;
+    if (again !== null) this.#recover(again.truncateTo);
+    else this.#fact(fact);
+    if (this.#purgeWaits) this.purge();
+  }
+
+  /** Calls back when no write is under way or pending. */
+  #settle(settled: () => void): void {
+    if (this.#purge !== null) this.#purgeWaits = true;
+    this.#purge?.cancel();
+    for (const reader of [...this.#readers]) reader.fail();
+    this.#abandonSnapshot(() => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled)));
+  }
+
+  /** Calls back when the running snapshot has been removed, at once if there is none. */
+  #abandonSnapshot(gone: () => void): void {
+    const snapshot = this.#snapshot;
+    this.#snapshot = null;
+    if (snapshot === null) gone();
+    else snapshot.abandon(gone);
+  }
+
+  #replaceHistory(): void {
+    const zxid = this.#options.database.lastProcessedZxid;
+    const beyond = this.#log.lastAppended > zxid;
+    this.#log.replaceHistory(zxid, () => {
+      if (!beyond) return this.#log.release();
+      const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
+      this.#options.report({ level: "warn", message: "The leader's history ends before this server's log.", data });
+      cutLogAfter({
+        disk: this.disk,
+        zxid,
+        done: () => this.#log.release(),
+        failed: (failure) => this.#fail(failure),
+      });
+    });
+    // Without a digest: the leader's tree changed while it was sent, and the last zxid that it may contain is unknown
+    // here.
+    this.#abandonSnapshot(() => this.#startSnapshot("sync", false, (failure) => this.#fail(failure)));
+  }
+
+  #startSnapshot(reason: SnapshotReason, digestEnabled: boolean, failed: (failure: StorageFailure) => void): void {
+    const { database, environment, counters } = this.#options;
+    const sinceMs = environment.monotonicMs();
+    const snapshot = new SnapshotWriter({
+      disk: this.disk,
+      database,
+      environment,
+      digestEnabled,
+      whenLogDurable: (callback) => this.#log.whenDurable(this.#log.lastAppended, callback),
+      done: (zxid) => {
+        this.#snapshot = null;
+        counters?.snapshotMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
+      },
+      failed,
+      overtaken: () => this.#abandonSnapshot(() => {}),
+    });
+    this.#snapshot = snapshot;
+    snapshot.start();
+  }
+
+  /** The server continues without this snapshot: the older ones and the log are still complete. */
+  #snapshotFailed(failure: StorageFailure): void {
+    const message = `No snapshot was taken: ${failure.message}. The log is kept and continues to grow.`;
+    this.#options.report({ level: "error", message, data: { ...failure } });
+    if (this.#options.counters !== undefined) this.#options.counters.snapshotsFailed++;
+    this.#abandonSnapshot(() => {});
+  }
+
+  #fail(failure: StorageFailure): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.#recovery = null;
+    this.#snapshot = null;
+    this.#log.stop();
+    for (const reader of [...this.#readers]) reader.fail();
+    this.disk.abandon();
+    this.#fact({ type: "STORAGE_FAILED", ...failure });
+  }
+
+  #fact(fact: RareFact): void {
+    if (this.#over && fact.type !== "STORAGE_FAILED") return;
+    if (this.#tracer !== null) traceFact(this.#tracer, fact);
+    this.listener.fact(fact);
+  }
+
+  /**
+   * Chooses thresholds at random between half and all of the limits, so that the servers of an ensemble do not all
+   * write snapshots at once.
+   */
+  #drawThresholds(): void {
+    const { config, environment } = this.#options;
+    const share = 0.5 + environment.random() / 2;
+    this.#dueTxns = Math.floor(config.snapCount * share);
+    this.#dueBytes = Math.floor(config.snapSizeLimitBytes * share);
+  }
+}

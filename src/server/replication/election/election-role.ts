@@ -1,0 +1,65 @@
+/**
+ * This server's part in elections: runs the election chart and sends its messages. It exists from the start to the end
+ * of the process, because a server that has a leader still answers servers that are looking for one. Production and the
+ * model checker use this same class.
+ */
+import { type ElectionEffect, electionMachine } from "../../../../spec/election/election.machine.ts";
+import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
+import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
+import type { RunningChart } from "../../../common/charts/chart-runners.ts";
+import type { ElectionWorld, RoleElection } from "../role-world.ts";
+
+export class ElectionRole implements RoleElection {
+  readonly chart: RunningChart<typeof electionMachine>;
+  readonly #world: ElectionWorld;
+
+  constructor(world: ElectionWorld) {
+    this.#world = world;
+    this.chart = world.charts.run<typeof electionMachine, ElectionEffect, object>(electionMachine, {
+      name: "election",
+      input: () => ({ self: world.self, quorum: world.quorum }),
+      perform: (effect) => this.#perform(effect),
+      handlers: () => ({}),
+    });
+  }
+
+  look(zxid: Zxid, currentEpoch: Epoch): void {
+    this.chart.send({ type: "LOOK", zxid, currentEpoch });
+  }
+
+  /** Later votes must contain the newly established epoch. */
+  established(epoch: Epoch): void {
+    this.chart.send({ type: "EPOCH_ESTABLISHED", epoch });
+  }
+
+  /** `quorum`: the quorum rule of the sender's list; null if it is the same as ours. */
+  heard(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
+    this.chart.send({ type: "NOTIFICATION", from, vote, state, ...(quorum === null ? {} : { quorum }) });
+  }
+
+  #perform(effect: ElectionEffect): void {
+    const { self, quorum, notifications, elected, outvoted } = this.#world;
+    switch (effect.type) {
+      case "channels.connect":
+        for (const id of votersOf(quorum)) notifications.connect(id);
+        return;
+      case "notification.broadcast":
+        for (const id of votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
+        return;
+      case "notification.answer":
+        return notifications.send(effect.to, effect.settled ? this.#settledState(effect.vote) : "LOOKING", effect.vote);
+      case "election.decided":
+        return elected(effect.vote.leader);
+      case "election.outvoted":
+        return outvoted();
+      default:
+        effect satisfies never;
+    }
+  }
+
+  #settledState(vote: Vote): PeerState {
+    const { self, quorum } = this.#world;
+    if (vote.leader === self) return "LEADING";
+    return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
+  }
+}

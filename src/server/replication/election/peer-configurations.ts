@@ -1,0 +1,59 @@
+/**
+ * Compares the server lists that peers send with their votes with this server's list. They differ while an operator
+ * restarts servers one by one with a new list, or by mistake. Each difference is logged once per list.
+ */
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import type { ServerId } from "../../../../spec/vocabulary.ts";
+import type { Reporter } from "../../../common/io/environment.ts";
+import { differences, MAX_LIST_CHARACTERS, parseMembership, quorumOf } from "../../config/ensemble/membership.ts";
+import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
+
+interface PeerList {
+  readonly text: string;
+  readonly ours: string;
+  readonly quorum: QuorumConfig | null;
+}
+
+export class PeerLists {
+  readonly #membership: EnsembleMembership;
+  readonly #report: Reporter;
+  readonly #latest = new Map<ServerId, PeerList>();
+
+  constructor(membership: EnsembleMembership, report: Reporter) {
+    this.#membership = membership;
+    this.#report = report;
+  }
+
+  /** @returns the quorum rule of the peer's list; null if it is the same as ours or the peer sent none */
+  heard(from: ServerId, text: string | null): QuorumConfig | null {
+    const ours = this.#membership.text;
+    if (text === null || text === "" || text === ours) {
+      this.#latest.delete(from);
+      return null;
+    }
+    const known = this.#latest.get(from);
+    if (known?.text === text && known.ours === ours) return known.quorum;
+    const quorum = this.#compare(from, text);
+    this.#latest.set(from, { text, ours, quorum });
+    return quorum;
+  }
+
+  #compare(from: ServerId, text: string): QuorumConfig | null {
+    const { current, addresses } = this.#membership;
+    const theirs = text.length > MAX_LIST_CHARACTERS ? null : parseMembership(text);
+    if (theirs === null) {
+      this.#report({ level: "warn", message: "a server sent a server list that cannot be read", data: { from, text } });
+      return null;
+    }
+    if (current.servers.some((server) => server.id === from)) addresses.heard(theirs);
+    const found = differences(theirs, current);
+    if (found.length > 0) {
+      this.#report({
+        level: "warn",
+        message: `the server list of server ${from} differs from this server's: ${found.join("; ")}`,
+      });
+    }
+    const quorum = quorumOf(theirs);
+    return JSON.stringify(quorum) === JSON.stringify(quorumOf(current)) ? null : quorum;
+  }
+}

@@ -1,0 +1,452 @@
+/**
+ * Implements `RoleWorld` for the peer's roles with the server's storage, tree, clients, timers and connections to other
+ * servers. Passes received data and the passing of time to the roles.
+ */
+import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
+import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../common/charts/chart-runners.ts";
+import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { decodeTxn, typeOfEntry } from "../../common/protocol/txn.ts";
+import type { ServerCounters } from "../../common/telemetry/counters.ts";
+import type { MessageLog } from "../../common/telemetry/message-log.ts";
+import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { ServerConfig } from "../config/config.ts";
+import { membershipOf } from "../config/config-quorum.ts";
+import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts";
+import type { Storage, StorageListener } from "../persistence/storage.ts";
+import type { ClientService } from "../requests/client-service.ts";
+import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
+import { connectTimeoutMs, ElectionPort } from "./election/election-port.ts";
+import { ElectionRole } from "./election/election-role.ts";
+import { EARLY_LEARNERS, EarlyLearners } from "./leader/early-learners.ts";
+import type { LeaderRole } from "./leader/leader-role.ts";
+import { HAND_OVER, HandOver, successorOf } from "./leader/leadership-transfer.ts";
+import type { LearnerMaster } from "./leader/learner-master.ts";
+import { Primary } from "./leader/primary.ts";
+import { EnsembleMembership, type ListHistory } from "./membership/ensemble-membership.ts";
+import { LiveReconfiguration, ROLE_CHANGE, STEP_DOWN } from "./membership/live-reconfiguration.ts";
+import { OwnPorts } from "./membership/own-ports.ts";
+import { ObservedServer } from "./observer/observed-server.ts";
+import { PacketLink } from "./packet-link.ts";
+import { Peer } from "./peer.ts";
+import type { PeerChart } from "./peer-handlers.ts";
+import type { Replica } from "./replica.ts";
+import { ROLE_PARTS } from "./role-parts.ts";
+import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-world.ts";
+
+export interface EnsembleMemberOptions {
+  readonly config: ServerConfig;
+  readonly storage: Storage;
+  readonly replica: Replica;
+  readonly service: ClientService;
+  readonly environment: Environment;
+  readonly counters: ServerCounters;
+  readonly report: Reporter;
+  /** The effects array of the present step. */
+  effects(): Effects;
+  timer(id: string, delayMs: number | null): void;
+  newSocket(owner: "election" | "leader"): number;
+  /** Called when a new list of servers takes effect (`reconfigEnabled`). */
+  membershipChanged(list: string): void;
+  readonly listHistory: ListHistory | undefined;
+  unexpected(chart: string, state: string, event: string): void;
+  /** Called for every chart step, for the trace. */
+  readonly stepped: ChartSteps;
+  readonly tracer: Tracer | null;
+  readonly messages: MessageLog;
+}
+
+/** At least a tick (QuorumPeer.run). */
+const READ_ONLY_AFTER_MS = 2000;
+
+/** Timer after which an observer looks for its next leader. */
+const DELAYED_LOOK = "observer:look";
+
+export class EnsembleMember {
+  /** null on a standalone server. */
+  readonly election: ElectionRole | null;
+  readonly membership: EnsembleMembership;
+  readonly roles: Peer["roles"];
+  /** All except the one for clients with TLS, which a reconfig cannot move. */
+  readonly ports: OwnPorts;
+  readonly #options: EnsembleMemberOptions;
+  readonly #electionPort: ElectionPort;
+  readonly #earlyLearners: EarlyLearners;
+  readonly #peer: Peer;
+  readonly #reconfiguration: LiveReconfiguration;
+  readonly observed: ObservedServer;
+  /** Starts the election that this observer has delayed. */
+  #delayedLook = (): void => {};
+  /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
+  learnsFrom: ServerId | null = null;
+  /** The latest request to hand over the leadership. */
+  lastHandOver: HandOver | null = null;
+  #ticks = 0;
+
+  constructor(options: EnsembleMemberOptions) {
+    this.#options = options;
+    const { config } = options;
+    this.membership = new EnsembleMembership(membershipOf(config), (quorum) => this.#reconfiguration.decidedBy(quorum));
+    if (options.listHistory !== undefined) this.membership.remember(options.listHistory);
+    this.ports = new OwnPorts({ ...options, membership: this.membership });
+    this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
+    this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this });
+    this.#electionPort = new ElectionPort({
+      ...options,
+      membership: this.membership,
+      newSocket: () => options.newSocket("election"),
+      role: () => this.election!,
+    });
+    this.observed = new ObservedServer({
+      ...options,
+      voters: () => this.quorum.voters,
+      reaches: (id) => this.#electionPort.channels.reaches(id),
+      observedLeader: () => {
+        const { leader } = this.peer.context;
+        return this.peer.matches("observing.broadcast") && this.learnsFrom === leader ? leader : null;
+      },
+      isWaiting: () => this.peer.matches("observing.discovery.awaitingLeaderInfo"),
+      isAccepted: () => this.peer.matches("observing.synchronization") || this.peer.matches("observing.broadcast"),
+      connect: (follower) => this.#connect(follower, config.observerMasterPort),
+      introduction: () => ({
+        acceptedEpoch: this.peer.context.acceptedEpoch,
+        configVersion: this.membership.current.version,
+      }),
+      clients: options.service,
+      leave: (reason) => this.roles.learner?.connection.lost(reason),
+      nowMs: () => options.environment.monotonicMs(),
+      random: () => options.environment.random(),
+    });
+    const world = this.#world();
+    this.election = config.standalone ? null : new ElectionRole(world);
+    this.#peer = new Peer(world);
+    this.roles = this.#peer.roles;
+  }
+
+  /** The peer chart. */
+  get peer(): PeerChart {
+    return this.#peer.chart;
+  }
+
+  /** Whether txns that are applied now are logged only on this server and may not be committed. */
+  get appliesUncommitted(): boolean {
+    return this.#peer.uncommitted.length > 0;
+  }
+
+  /** The server list in the last change that is logged here and not applied yet, or null. */
+  get uncommittedList(): string | null {
+    const change = this.#peer.uncommitted.findLast(({ entry }) => typeOfEntry(entry) === OpCode.reconfig);
+    const body = change === undefined ? null : decodeTxn(change.entry).body;
+    return body?.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
+  }
+
+  /** The quorum rule. */
+  get quorum(): QuorumConfig {
+    const { standalone, serverId } = this.#options.config;
+    return standalone ? { voters: [serverId] } : this.membership.quorum;
+  }
+
+  /** Text of /zookeeper/config; "" on a standalone server. */
+  get configText(): string {
+    return this.#options.config.standalone ? "" : this.membership.text;
+  }
+
+  /** Voters that this server has no connection to. */
+  unreachable(): readonly ServerSpec[] {
+    const { standalone, serverId } = this.#options.config;
+    if (standalone) return [];
+    const { channels } = this.#electionPort;
+    return this.membership.current.servers.filter(
+      ({ id, kind }) => kind === "participant" && id !== serverId && !channels.reaches(id),
+    );
+  }
+
+  get primary(): Primary | null {
+    return this.roles.standalone ?? this.roles.leader?.primary ?? null;
+  }
+
+  get leaderRole(): LeaderRole | null {
+    return this.roles.leader;
+  }
+
+  /** Whoever serves learners: the leader, or a follower that serves observers. */
+  get learnerMaster(): LearnerMaster | null {
+    return this.roles.leader ?? this.roles.learner?.observers ?? null;
+  }
+
+  start(): void {
+    if (this.election !== null) {
+      this.election.chart.start();
+      this.ports.open("election");
+    }
+    this.peer.start();
+  }
+
+  tick(): void {
+    const { standalone, leader, learner } = this.roles;
+    this.#ticks++;
+    this.#electionPort.channels.tick();
+    learner?.tick();
+    leader?.tick(this.#ticks % 2 === 0);
+    standalone?.tick();
+    this.#peer.tick();
+    this.#reconfiguration.tick();
+    this.observed.tick();
+  }
+
+  /** Makes this follower the leader, if this server leads; `lastHandOver` shows the outcome. */
+  handOver(successor: ServerId): void {
+    if (this.lastHandOver?.ended === false) return;
+    const { config, report, environment, timer } = this.#options;
+    this.lastHandOver = new HandOver(successor, {
+      self: config.serverId,
+      quorum: this.quorum,
+      leader: () => this.roles.leader,
+      reaches: (id) => this.#electionPort.channels.reaches(id),
+      ready: () => this.peer.send({ type: "HANDED_OVER", successor }),
+      limitMs: config.tickTimeMs / 4,
+      later: (delayMs) => timer(HAND_OVER, delayMs),
+      nowMs: () => environment.monotonicMs(),
+      report,
+    });
+  }
+
+  /** Begins to hand the leadership over to the most suitable follower. Returns false if this server does not lead, or if there is none. */
+  stepDown(): boolean {
+    const { leader } = this.roles;
+    const { config, environment } = this.#options;
+    const inStepSinceMs = environment.monotonicMs() - config.tickTimeMs / 4;
+    const successor = leader === null ? null : successorOf(leader, this.quorum, inStepSinceMs);
+    if (successor !== null) this.handOver(successor);
+    return this.lastHandOver?.ended === false;
+  }
+
+  fire(timer: string): void {
+    if (timer.startsWith("peer:")) this.peer.fire(timer);
+    else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
+    else if (timer === DELAYED_LOOK) this.#delayedLook();
+    else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
+    else if (timer === ROLE_CHANGE) this.#reconfiguration.changeRole();
+    else if (timer === STEP_DOWN) this.#reconfiguration.stepDown();
+    else if (timer === HAND_OVER)
+      return; // The end of this turn checks the progress of the hand-over.
+    else this.learnerMaster?.timer(timer);
+  }
+
+  get storageListener(): StorageListener {
+    return this.#peer;
+  }
+
+  // --- sockets
+
+  accepted(socket: number, port: ListenPort, remote: { readonly host: string; readonly port: number }): void {
+    const from = `${bracketed(remote.host)}:${remote.port}`;
+    if (port === "election") this.#electionPort.channels.accepted(socket, from);
+    else if (this.learnerMaster !== null) {
+      const master = this.learnerMaster;
+      const link = this.#link(socket, `learner.${socket}`, () => master.handler(socket)?.sid ?? -1);
+      master.accepted(link, from);
+    } else if (port !== "quorum" || !this.#earlyLearners.accepted(socket, remote))
+      this.#options.effects().push({ type: "socket.destroy", socket });
+  }
+
+  connected(socket: number, owner: "election" | "leader"): void {
+    if (owner === "election") return this.#electionPort.channels.connected(socket);
+    const link = this.#linkToLeader(socket);
+    if (link === null) return this.observed.inquiry(socket)?.connected();
+    link.lastHeardMs = this.#options.environment.monotonicMs();
+    this.peer.send({ type: "LEADER_CONNECTED" });
+  }
+
+  data(socket: number, owner: "election" | "leader" | "learner", chunk: Buffer): void {
+    if (owner === "election") this.#electionPort.channels.data(socket, chunk);
+    else if (owner === "learner") {
+      const { learnerMaster } = this;
+      if (learnerMaster === null) this.#earlyLearners.data(socket, chunk);
+      else learnerMaster.handler(socket)?.data(chunk);
+    } else if (this.#linkToLeader(socket) !== null) this.roles.learner?.connection.data(chunk);
+    else this.observed.inquiry(socket)?.data(chunk);
+  }
+
+  drained(socket: number, owner: "leader" | "learner", effects: Effects): void {
+    const link = owner === "learner" ? this.learnerMaster?.handler(socket)?.link : this.#linkToLeader(socket);
+    link?.drained(effects);
+    if (owner === "learner") this.learnerMaster?.drained(socket);
+  }
+
+  closed(socket: number, owner: "election" | "leader" | "learner", error: string | undefined): void {
+    if (owner === "election") this.#electionPort.channels.closed(socket);
+    else if (owner === "learner") {
+      this.#earlyLearners.closed(socket);
+      this.learnerMaster?.handler(socket)?.closed(error ?? "the learner closed its connection");
+    } else if (this.#linkToLeader(socket) !== null) {
+      const { learnsFrom } = this;
+      const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
+      const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
+      if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
+    } else this.observed.inquiry(socket)?.closed();
+  }
+
+  listenFailed(message: string): void {
+    // The server tries again if it is elected.
+    if (this.roles.leader === null) return this.#earlyLearners.close();
+    const { config, report } = this.#options;
+    const number = config.servers.find((server) => server.id === config.serverId)?.quorumPort;
+    report({ level: "warn", message: `cannot lead without the quorum port ${number}: ${message}` });
+    this.peer.send({ type: "LISTEN_FAILED", message });
+  }
+
+  /** Sends what the roles have written to other servers in this turn. */
+  flush(effects: Effects): void {
+    this.lastHandOver?.progress();
+    this.observed.progress();
+    const { leader, learner } = this.roles;
+    if (leader !== null) leader.flush(effects);
+    if (learner === null) return;
+    learner.connection.link.flush(effects);
+    if (learner.observers !== null) learner.observers.flush(effects);
+  }
+
+  /** null if the socket belongs to an earlier attempt. */
+  #linkToLeader(socket: number): PacketLink | null {
+    const link = this.roles.learner?.connection.link;
+    return link?.socket === socket ? link : null;
+  }
+
+  /** `peer`: id of the other server; negative until it is known. */
+  #link(socket: number, name: string, peer: () => number): PacketLink {
+    const { environment, tracer, messages } = this.#options;
+    const traced = tracer?.link(name) ?? null;
+    const link = new PacketLink(socket, environment.monotonicMs());
+    link.traced = messages.joining(peer, traced, () => {
+      link.traced = traced;
+    });
+    return link;
+  }
+
+  // --- the roles' world
+
+  #world(): RoleWorld & ElectionWorld {
+    const { config, storage, replica, environment, counters, report, tracer, effects } = this.#options;
+    const { tickTimeMs, initLimitTicks, syncLimitTicks } = config;
+    const member = this;
+    return {
+      self: config.serverId,
+      get kind() {
+        return member.#reconfiguration.kind;
+      },
+      standalone: config.standalone,
+      servesObservers: config.observerMasterPort !== null,
+      limits: {
+        tickTimeMs,
+        initLimitMs: initLimitTicks * tickTimeMs,
+        syncLimitMs: syncLimitTicks * tickTimeMs,
+        maxPacketBytes: maxLearnerPacketBytes(config),
+        learnerMemoryBytes: config.learnerMemoryBytes,
+        readOnlyAfterMs: config.readOnlyModeEnabled ? Math.max(READ_ONLY_AFTER_MS, tickTimeMs) : null,
+      },
+      get quorum() {
+        return member.quorum;
+      },
+      get configText() {
+        return member.membership.newLeaderText;
+      },
+      membership: this.#reconfiguration.forRoles,
+      log: storage,
+      state: replica,
+      links: this.#links(),
+      clients: this.#clients(),
+      election: {
+        look: (zxid: Zxid, currentEpoch: Epoch) => {
+          if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
+          const delayMs = this.#reconfiguration.kind === "observer" ? this.observed.delayMs() : 0;
+          this.#delayedLook = () => this.election?.look(zxid, currentEpoch);
+          if (delayMs === 0) this.#delayedLook();
+          else this.#options.timer(DELAYED_LOOK, delayMs);
+        },
+        established: (epoch: Epoch) => this.election?.established(epoch),
+      },
+      notifications: this.#electionPort,
+      elected: (leader) => {
+        counters.elections++;
+        if (leader !== config.serverId) this.#earlyLearners.close();
+        this.peer.send({ type: "ELECTED", leader });
+      },
+      outvoted: () => this.#peer.outvoted(),
+      charts: new ChartRunners(this.#options),
+      parts: ROLE_PARTS,
+      counters,
+      report,
+      tracer,
+      nowMs: () => environment.monotonicMs(),
+      treeReplaced: () => this.#reconfiguration.treeReplaced(),
+      exit: (code, reason) => {
+        report({ level: "error", message: `the server stops: ${reason}`, data: whereFilesAre(config) });
+        effects().push({ type: "process.exit", code, reason });
+      },
+    };
+  }
+
+  /** `port`: null: the one for a leader's learners. Returns null if the server's address is unknown. */
+  #connect(to: ServerId, port: number | null): number | null {
+    const { config, effects, newSocket } = this.#options;
+    const address = this.membership.addresses.of(to);
+    const at = port ?? address?.quorumPort ?? null;
+    if (address === null || at === null) return null;
+    const socket = newSocket("leader");
+    const mostMs = connectTimeoutMs(config, address.others.length);
+    const timeoutMs = Math.min(mostMs, config.connectToLearnerMasterLimitTicks * config.tickTimeMs);
+    effects().push({ type: "socket.connect", socket, host: address.host, port: at, to: "quorum", timeoutMs });
+    return socket;
+  }
+
+  #links(): RoleLinks {
+    const { config, effects } = this.#options;
+    return {
+      connect: (leader: ServerId) => {
+        const master = this.#reconfiguration.kind === "observer" ? this.observed.choose(leader) : leader;
+        this.learnsFrom = master;
+        const socket = this.#connect(master, master === leader ? null : config.observerMasterPort);
+        if (socket === null) return null;
+        return this.#link(socket, master === leader ? "leader" : `master.${master}`, () => master);
+      },
+      close: ({ socket }) => void effects().push({ type: "socket.destroy", socket }),
+      listen: (port) => {
+        const early = port === "quorum" ? this.#earlyLearners.take() : null;
+        if (early === null) return this.ports.open(port);
+        for (const { socket, remote, received } of early) {
+          this.accepted(socket, port, remote);
+          this.data(socket, "learner", received);
+        }
+      },
+      unlisten: (port) => this.ports.close(port),
+    };
+  }
+
+  #clients(): RoleClients {
+    const { config, replica, service, environment, counters, report, unexpected, effects } = this.#options;
+    const { serverId: self, tickTimeMs, containerCheckIntervalMs } = config;
+    const times = { tickTimeMs, containerCheckIntervalMs };
+    const given = { self, ...times, replica, service, config, environment, counters, report };
+    const reconfiguration = this.#reconfiguration;
+    return {
+      open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
+      suspend: (untilMs) => service.suspend(untilMs, effects()),
+      openReadOnly: () => service.openReadOnly(self),
+      close: () => service.close(effects()),
+      synced: () => service.synced(),
+      revalidated: (sessionId, valid) => service.revalidated(sessionId, valid),
+      renewed: () => service.renewed(),
+      primary: (broadcast, leadership) =>
+        new Primary({ ...given, unexpected, ...reconfiguration.forPrimary }, broadcast, leadership),
+    };
+  }
+}
+
+/** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */
+function whereFilesAre({ file, dataDir, dataLogDir }: ServerConfig): Record<string, string> {
+  return { config: file, data: dataDir, snap: `${dataDir}/version-2`, log: `${dataLogDir}/version-2` };
+}

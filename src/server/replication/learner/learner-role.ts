@@ -1,0 +1,267 @@
+/**
+ * The work of a follower or observer with one leader: first synchronization, then the broadcast phase, in which it
+ * serves clients and forwards their writes (Follower.java, Observer.java, FollowerZooKeeperServer). Only the peer chart
+ * knows the phase.
+ */
+import {
+  type Epoch,
+  formatZxid,
+  makeZxid,
+  type ServerId,
+  type SessionId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
+import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
+import type { LoggedTxn } from "../../persistence/storage-facts.ts";
+import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import { ObserverMaster } from "../observer/observer-master.ts";
+import type { PacketLink } from "../packet-link.ts";
+import type { PeerChart } from "../peer-handlers.ts";
+import type { RoleWorld } from "../role-world.ts";
+import { type HotPacket, LeaderConnection } from "./leader-connection.ts";
+import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
+import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
+
+/** State of the role between two steps, as stored by the model checker. */
+export interface LearnerState {
+  readonly link: PacketLink;
+  readonly history: LearnerHistoryState | null;
+  readonly broadcast: LearnerBroadcastState | null;
+}
+
+export class LearnerRole implements Upstream {
+  readonly serverId: ServerId;
+  readonly connection: LeaderConnection;
+  protected readonly world: RoleWorld;
+  protected readonly chart: PeerChart;
+  readonly #writer = new JuteWriter(4096);
+  /** Exists from the leader's synchronization plan until this server serves. */
+  history: LearnerHistory | null = null;
+  /** Exists while this server serves. */
+  broadcast: LearnerBroadcast | null = null;
+  /** Exists while this server serves clients and observers. */
+  observers: ObserverMaster | null = null;
+  /** The server list in the leader's NEWLEADER. */
+  #listOfEpoch = "";
+
+  constructor(link: PacketLink, world: RoleWorld, chart: PeerChart) {
+    this.world = world;
+    this.chart = chart;
+    this.serverId = world.self;
+    this.connection = new LeaderConnection(link, {
+      self: world.self,
+      event: (event) => chart.send(event),
+      leadersList: (text) => {
+        this.#listOfEpoch = text;
+        world.membership.follows(text);
+      },
+      hot: (type, packet) => this.hot(type, packet),
+      nowMs: () => world.nowMs(),
+    });
+  }
+
+  get state(): LearnerState {
+    const { history, broadcast } = this;
+    return { link: this.connection.link, history: history?.state ?? null, broadcast: broadcast?.state ?? null };
+  }
+
+  /** Restores `state`. */
+  resume({ history, broadcast }: LearnerState): void {
+    if (history !== null) {
+      this.history = this.#newHistory(history.lastReceived);
+      this.history.resume(history);
+    }
+    if (broadcast !== null) {
+      this.broadcast = this.#newBroadcast();
+      this.broadcast.resume(broadcast);
+    }
+  }
+
+  get mode(): "follower" | "observer" {
+    return this.world.kind === "observer" ? "observer" : "follower";
+  }
+
+  /** The leader's server list, which differs from this server's while servers are restarted with another one. */
+  get leadersText(): string {
+    const { membership, configText } = this.world;
+    return membership.version > 0 ? configText : this.#listOfEpoch;
+  }
+
+  /** Starts buffering the txns after `after`. */
+  openHistory(after: Zxid): void {
+    this.world.state.exact(false);
+    this.history = this.#newHistory(after);
+  }
+
+  receiveSnapshot(zxid: Zxid): void {
+    const { report, state } = this.world;
+    report({ level: "info", message: "receiving the leader's tree", data: { zxid: formatZxid(zxid) } });
+    this.connection.receiveSnapshot(state.receive(), zxid);
+  }
+
+  logHistory(): void {
+    const { log, state } = this.world;
+    this.history?.logCommitted();
+    // Nothing is written, so the log never reports `appended`.
+    if (!log.logsTxns) this.history?.appended(state.lastProcessed);
+  }
+
+  /** Synchronization is complete: logs the txns that are still buffered, and serves. */
+  open(): void {
+    const { state, clients, servesObservers } = this.world;
+    if (servesObservers && this.mode === "follower") this.observers = new ObserverMaster(this, this.world, this.chart);
+    const broadcast = this.#newBroadcast();
+    const rest = this.history?.takeRest();
+    this.history = null;
+    this.broadcast = broadcast;
+    // Apache's leader cannot tell an observer from its master, to which a client that seems to be here may have moved.
+    if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
+    clients.open(this, this.chart.context.newEpoch, rest?.entries.at(-1)?.zxid);
+    if (rest !== undefined) {
+      for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
+      for (let i = 0; i < rest.committed; i++) broadcast.commit((rest.entries[i] as LoggedTxn).zxid);
+    }
+    state.exact(true);
+  }
+
+  /** @returns txns that are logged here and not committed */
+  close(): LoggedTxn[] {
+    const uncommitted = this.broadcast?.takeUncommitted() ?? [];
+    this.broadcast = null;
+    this.observers?.close();
+    this.observers = null;
+    return uncommitted;
+  }
+
+  acknowledgeNewLeader(epoch: Epoch): void {
+    this.connection.ack(makeZxid(epoch, 0));
+  }
+
+  /** Called every half tick: checks whether the leader has been heard in time. */
+  tick(): void {
+    const { initLimitMs, syncLimitMs } = this.world.limits;
+    const limitMs = this.broadcast === null ? initLimitMs : syncLimitMs;
+    const silentMs = this.world.nowMs() - this.connection.link.lastHeardMs;
+    if (silentMs > limitMs) this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
+    else this.observers?.tick();
+  }
+
+  submit(request: WriteRequest): void {
+    if (this.observers?.hasMoved(request.sessionId) === true) return;
+    const { connection, world } = this;
+    const applied = connection.recordsMoves ? world.state.lastProcessed : -1;
+    // Only createSession has no identities, because the client has not authenticated yet.
+    connection.request(request, request.op === OpCode.createSession ? null : request.authInfo, applied);
+  }
+
+  sync(request: WriteRequest): void {
+    this.observers?.syncs();
+    this.connection.request(request, request.authInfo);
+  }
+
+  revalidate(sessionId: SessionId, timeoutMs: number): void {
+    this.observers?.resumes(sessionId);
+    const writer = this.#writer;
+    writer.int64(sessionId);
+    writer.int(timeoutMs);
+    this.connection.link.send(PacketType.REVALIDATE, -1, writer.take());
+  }
+
+  /** Nothing to do: a learner reports active sessions with `renew`. */
+  touch(): void {}
+
+  renew(sessions: readonly HeardSession[]): void {
+    const writer = this.#writer;
+    for (const { sessionId, timeoutMs } of sessions) {
+      writer.int64(sessionId);
+      writer.int(timeoutMs);
+    }
+    this.report(writer.take());
+    this.revalidate(RENEWAL, this.connection.recordsMoves ? ANY_ORDER : 0);
+  }
+
+  /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
+  report(touches: Buffer): void {
+    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES)
+      this.connection.link.send(PacketType.PING, -1, touches.subarray(at, at + MAX_REPORT_BYTES));
+  }
+
+  protected hot(type: HotPacket, packet: QuorumPacket): void {
+    const perform = this.chart.hot[type];
+    if (perform !== undefined) perform(packet);
+    // The chart decides whether it ignores the packet or reports it as unexpected.
+    else this.chart.send({ type });
+  }
+
+  /**
+   * The packet's bytes are valid only during the call. An empty entry cannot be decoded, which the replica reports as a
+   * violation by the leader.
+   */
+  entryOf({ zxid, data }: QuorumPacket): Buffer {
+    return this.world.state.keep(zxid, data ?? NOTHING);
+  }
+
+  pinged(zxid: Zxid): void {
+    this.connection.link.send(PacketType.PING, zxid, NOTHING);
+  }
+
+  synced(): void {
+    if (this.observers?.synced() !== true) this.world.clients.synced();
+  }
+
+  revalidated(packet: QuorumPacket): void {
+    if (packet.data === null) return;
+    const reader = new JuteReader(packet.data);
+    const sessionId = reader.int64() as SessionId;
+    const valid = reader.bool();
+    if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
+    if (sessionId === RENEWAL) this.world.clients.renewed();
+    else this.world.clients.revalidated(sessionId, valid);
+  }
+
+  #newHistory(lastLogged: Zxid): LearnerHistory {
+    const { parts, log, state } = this.world;
+    return new parts.LearnerHistory({
+      lastLogged,
+      log: (zxid, entry) => log.append(zxid, entry),
+      deliver: (zxid, entry) => state.deliver(zxid, entry),
+      logged: () => this.chart.send({ type: "HISTORY_LOGGED" }),
+      broken: (reason) => this.#broken(reason),
+    });
+  }
+
+  #newBroadcast(): LearnerBroadcast {
+    const { parts, log, state, kind } = this.world;
+    const { observers } = this;
+    const deliver = (zxid: Zxid, entry: Buffer): void => state.deliver(zxid, entry);
+    const deliverToAll = (zxid: Zxid, entry: Buffer): void => {
+      state.deliver(zxid, entry);
+      observers?.committed(zxid, entry);
+    };
+    return new parts.LearnerBroadcast({
+      log: (zxid, entry) => log.append(zxid, entry),
+      deliver: observers === null ? deliver : deliverToAll,
+      ack: (zxid) => {
+        if (kind === "participant") this.connection.ack(zxid);
+      },
+      broken: (reason) => this.#broken(reason),
+    });
+  }
+
+  /** This cannot happen among correct servers. */
+  #broken(reason: string): void {
+    this.world.report({
+      level: "error",
+      message: "the leader's history does not match this server's",
+      data: { reason },
+    });
+    this.connection.lost(reason);
+  }
+}
+
+const NOTHING = Buffer.alloc(0);
+/** 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
+const MAX_REPORT_BYTES = 256 * 12;

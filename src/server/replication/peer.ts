@@ -1,0 +1,321 @@
+/**
+ * One server's part in its ensemble: runs the peer chart and performs its effects with the roles and the disk. It has
+ * no phase of its own: a role exists between the chart's effects that open and close it. Production and the model
+ * checker use this same class, each with its own `RoleWorld`.
+ */
+import { peerMachine } from "../../../spec/peer/peer.machine.ts";
+import type { PeerEffect } from "../../../spec/peer/setup.ts";
+import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
+import { type PeerChart, type PeerFunctions, peerHandlers, type Roles } from "./peer-handlers.ts";
+import type { RoleWorld } from "./role-world.ts";
+
+type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
+
+const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
+/**
+ * How long clients stay connected to a server without a leader. An election among servers that reach each other takes much
+ * less. An observer may then need another second to find a master.
+ */
+const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
+const SERVING = ["leading.broadcast", "following.broadcast", "observing.broadcast"];
+
+export class Peer {
+  readonly chart: PeerChart;
+  readonly roles: Roles = { standalone: null, leader: null, learner: null };
+  readonly world: RoleWorld;
+  /** Txns that the last role has logged but not committed. They are applied when the next role begins. */
+  uncommitted: readonly LoggedTxn[] = [];
+  /**
+   * The last zxid that is known to be committed. Txns of epoch 0 come from a standalone server, which needs no quorum.
+   */
+  #committed: Zxid = LAST_OF_EPOCH_0;
+  #doubtTold = false;
+  #electionStartedMs = 0;
+  /** Time at which this server began to connect to its leader, whose first packet must arrive within initLimit. */
+  #leaderSoughtMs = 0;
+
+  constructor(world: RoleWorld) {
+    this.world = world;
+    const { self, kind, standalone, quorum, limits } = world;
+    this.chart = world.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
+      name: "peer",
+      input: () => ({ self, kind, standalone, quorum, initLimitMs: limits.initLimitMs }),
+      perform: (effect) => this.perform(effect),
+      handlers: () => peerHandlers(this.roles),
+    });
+  }
+
+  /** Everything up to this zxid is durable in this server's log. */
+  appended(upTo: Zxid): void {
+    const { chart } = this;
+    if (chart.hot.LOG_APPENDED !== undefined) return chart.hot.LOG_APPENDED(upTo);
+    chart.send({ type: "LOG_APPENDED", upTo });
+    this.#settleIfQuiet();
+  }
+
+  /** Passes any other fact reported by the storage to the chart. */
+  fact(fact: RareFact): void {
+    const { chart } = this;
+    switch (fact.type) {
+      case "RECOVERED":
+        this.#recovered(fact);
+        break;
+      case "EPOCH_WRITTEN": {
+        const { epoch } = fact;
+        const type = fact.kind === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN";
+        chart.send({ type, epoch });
+        break;
+      }
+      case "SNAPSHOT_TAKEN":
+        if (this.world.log.logsTxns) this.world.counters.snapshots++;
+        if (fact.reason === "sync") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
+        break;
+      case "STORAGE_FAILED": {
+        const { code, message, file, offset } = fact;
+        chart.send({ type: "STORAGE_FAILED", code, message: `${message} (${file}, byte ${offset})` });
+        return;
+      }
+    }
+    this.#settleIfQuiet();
+  }
+
+  /** The connection to the leader has ended, or could not be opened. @returns whether it had been open */
+  leaderClosed(reason: string): boolean {
+    const connecting =
+      this.chart.matches("following.discovery.connecting") || this.chart.matches("observing.discovery.connecting");
+    if (connecting) this.chart.send({ type: "LEADER_CONNECT_FAILED" });
+    else this.roles.learner?.connection.lost(reason);
+    return !connecting;
+  }
+
+  /** Called every half tick. Lets read-only clients connect if there has been no leader for `readOnlyAfterMs`. */
+  tick(): void {
+    const { chart, world } = this;
+    const { readOnlyAfterMs } = world.limits;
+    if (readOnlyAfterMs === null) return;
+    if (SERVING.some((state) => chart.matches(state))) return world.log.markCommitted(world.state.lastProcessed);
+    if (!chart.matches("looking.voting")) return;
+    if (world.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
+    // A server that has lost its history would show an empty tree.
+    const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
+    if (hasHistory && world.state.lastProcessed <= this.#committed) return chart.send({ type: "LEADER_MISSED" });
+    if (this.#doubtTold) return;
+    this.#doubtTold = true;
+    const reason = hasHistory ? "this server's last txns may not be committed" : "this server has lost its history";
+    const message = `read-only clients are not served yet: ${reason}`;
+    world.report({ level: "warn", message, data: { last: formatZxid(world.state.lastProcessed) } });
+  }
+
+  /** The leader that this server has elected will not be established, because it or a quorum votes for another one. */
+  outvoted(): void {
+    const { chart, roles } = this;
+    if (roles.leader !== null) chart.send({ type: "QUORUM_LOST" });
+    else chart.send({ type: "LEADER_LOST", reason: "a quorum votes for another leader" });
+  }
+
+  protected perform(effect: PeerEffect): void {
+    const { world, roles } = this;
+    const { log, state, links, election, clients, membership } = world;
+    switch (effect.type) {
+      case "storage.recover":
+        state.committedLog.clear();
+        return log.recover();
+      case "acceptedEpoch.write":
+        return log.writeEpoch("acceptedEpoch", effect.epoch);
+      case "currentEpoch.write":
+        return log.writeEpoch("currentEpoch", effect.epoch, membership.noteFor(roles.leader ? "leader" : "learner"));
+      case "log.truncate":
+        if (membership.refusalToJoin !== null) return this.#keepHistory(membership.refusalToJoin);
+        world.report({ level: "warn", message: "truncating the log", data: { to: formatZxid(effect.zxid) } });
+        state.committedLog.clear();
+        // The new tree may not contain what clients have read, or the nodes they watch.
+        clients.close();
+        return log.truncate(effect.zxid);
+      case "snapshot.receive":
+        if (membership.refusalToJoin !== null) return this.#keepHistory(membership.refusalToJoin);
+        state.committedLog.clear();
+        // It is unknown which of the clients' writes are in the snapshot.
+        clients.close();
+        return roles.learner?.receiveSnapshot(effect.zxid);
+      case "snapshot.take":
+        state.received(effect.zxid);
+        world.treeReplaced();
+        return log.snapshot("sync");
+      case "election.start":
+        this.#electionStartedMs = world.nowMs();
+        return election.look(effect.zxid, effect.currentEpoch);
+      case "role.settle":
+        membership.roleEnded();
+        log.flush();
+        return this.#settleIfQuiet();
+      case "uncommitted.apply":
+        return this.applyUncommitted();
+      case "readOnly.open":
+        this.#told("serving read-only clients", {});
+        // These clients have sessions of the ensemble and may have unanswered writes.
+        clients.close();
+        return clients.openReadOnly();
+      case "readOnly.close":
+        return clients.close();
+      case "leader.connect":
+        return this.#connectToLeader(effect.leader);
+      case "leader.disconnect":
+        return this.#disconnect();
+      case "packet.send":
+        return this.sendToLeader(effect);
+      case "history.open":
+        return roles.learner?.openHistory(effect.after);
+      case "history.log":
+        return roles.learner?.logHistory();
+      case "learner.open":
+        this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
+        election.established(effect.epoch);
+        membership.established(effect.epoch);
+        return roles.learner?.open();
+      case "learner.close":
+        // If moves are not in the history, this server cannot know which of its clients have left for another server.
+        if (roles.learner?.connection.recordsMoves === true) this.#keepClients();
+        else clients.close();
+        this.uncommitted = roles.learner?.close() ?? [];
+        this.#committed = state.lastProcessed;
+        return;
+      case "learners.listen":
+        roles.leader = new world.parts.LeaderRole(world, this.chart);
+        return links.listen("quorum");
+      case "learners.close":
+        links.unlisten("quorum");
+        roles.leader?.closeLearners("the leader steps down");
+        roles.leader = null;
+        return;
+      case "learners.announceEpoch":
+        return roles.leader?.announceEpoch(effect.epoch);
+      case "learners.synchronize":
+        return roles.leader?.synchronize();
+      case "broadcast.open":
+        this.#told("leading", { epoch: effect.epoch });
+        election.established(effect.epoch);
+        membership.established(effect.epoch);
+        return roles.leader?.open(effect.epoch);
+      case "broadcast.close":
+        // Without a quorum, clients are disconnected, because other servers may have one.
+        if (effect.followed) this.#keepClients();
+        else clients.close();
+        this.uncommitted = roles.leader?.close() ?? [];
+        this.#committed = state.lastProcessed;
+        return;
+      case "standalone.open":
+        return this.#openStandalone();
+      case "standalone.close":
+        clients.close();
+        roles.standalone = null;
+        return;
+      case "server.exit":
+        return world.exit(effect.code, effect.reason);
+      default:
+        effect satisfies never;
+    }
+  }
+
+  // --- the end of a role
+
+  #keepClients(): void {
+    const { world } = this;
+    world.clients.suspend(world.nowMs() + KEEP_CLIENTS_MS[world.kind]);
+  }
+
+  /** Memory and disk contain the same txns, so this server may take part in elections again. */
+  #settleIfQuiet(): void {
+    const { chart, world } = this;
+    if (!world.log.isQuiet || !chart.matches("settling")) return;
+    const lastLogged = this.uncommitted.at(-1)?.zxid ?? NO_ZXID;
+    chart.send({ type: "SETTLED", lastZxid: Math.max(lastLogged, world.state.lastProcessed) as Zxid });
+  }
+
+  /** Logged txns are part of this server's history, just as after a restart that replays the log (ZOOKEEPER-2845). */
+  protected applyUncommitted(): void {
+    const { state } = this.world;
+    for (const { zxid, entry } of this.uncommitted) if (zxid > state.lastProcessed) state.deliver(zxid, entry);
+    this.uncommitted = [];
+  }
+
+  #keepHistory(message: string): void {
+    this.chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+  }
+
+  #recovered({ lastZxid, acceptedEpoch, currentEpoch, truncatedTo, note, commits }: Recovered): void {
+    const { chart, world, roles } = this;
+    if (commits !== undefined) {
+      this.uncommitted = commits.beyond;
+      this.#committed = Math.max(this.#committed, commits.upTo) as Zxid;
+    }
+    world.treeReplaced();
+    const refusal = world.membership.recovered(note ?? null);
+    if (refusal !== null) return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
+    if (truncatedTo === null) return chart.send({ type: "RECOVERED", lastZxid, acceptedEpoch, currentEpoch });
+    if (lastZxid === truncatedTo) return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
+    // The leader refers to a txn that this server never had. Reporting the true last zxid leads to a better plan.
+    const reason = `asked to truncate to ${formatZxid(truncatedTo)}, but the log ends at ${formatZxid(lastZxid)}`;
+    roles.learner?.connection.lost(reason);
+  }
+
+  // --- a learner's connection
+
+  #connectToLeader(leader: ServerId): void {
+    const { world, chart, roles } = this;
+    const link = world.links.connect(leader);
+    // That leader is only in other servers' lists, which do not contain its address.
+    if (link === null) return chart.send({ type: "LEADER_CONNECT_FAILED" });
+    if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = world.nowMs();
+    // The time limit counts from the election: a host that does not answer connection attempts must not delay the next
+    // election, however many attempts there are.
+    link.lastHeardMs = this.#leaderSoughtMs;
+    roles.learner = new world.parts.LearnerRole(link, world, chart);
+  }
+
+  #disconnect(): void {
+    const { roles, world } = this;
+    if (roles.learner === null) return;
+    const { connection } = roles.learner;
+    connection.detach();
+    world.links.close(connection.link);
+    roles.learner = null;
+  }
+
+  protected sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
+    const { learner } = this.roles;
+    if (learner === null) return;
+    switch (effect.packet) {
+      case "FOLLOWERINFO":
+      case "OBSERVERINFO":
+        return learner.connection.introduce(effect.packet, effect.epoch, 0);
+      case "ACKEPOCH":
+        return learner.connection.ackEpoch(effect.epoch, effect.zxid);
+      case "ACK":
+        return learner.acknowledgeNewLeader(effect.epoch);
+    }
+  }
+
+  // --- a server alone
+
+  #openStandalone(): void {
+    const { parts, self, quorum, log, state, clients } = this.world;
+    state.exact(true);
+    const broadcast = new parts.LeaderBroadcast(self, quorum, state.lastProcessed, {
+      log,
+      deliver: (proposal) => primary.deliver(proposal),
+    });
+    const nobody = { voters: () => [], ping: () => {}, exhausted: () => {} };
+    const primary = clients.primary(broadcast, { mode: "standalone", ...nobody });
+    this.roles.standalone = primary;
+    clients.open(primary, this.chart.context.currentEpoch);
+    primary.closeLostSessions();
+  }
+
+  #told(what: string, data: { readonly [name: string]: ServerId | Zxid | number | null }): void {
+    const { counters, report, nowMs, self } = this.world;
+    const tookMs = Math.round(nowMs() - this.#electionStartedMs);
+    counters.electionMs.add(tookMs);
+    report({ level: "info", message: what, data: { server: self, ...data, tookMs } });
+  }
+}

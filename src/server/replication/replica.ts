@@ -1,0 +1,138 @@
+/**
+ * This server's copy of the replicated state. Every committed txn passes through it to the tree, the committed log and
+ * the clients. The roles decide when a txn is committed.
+ */
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import { assert } from "../../common/assert.ts";
+import type { Environment, Reporter } from "../../common/io/environment.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { decodeTxn, type Txn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
+import type { ServerCounters } from "../../common/telemetry/counters.ts";
+import type { NamespaceSizes } from "../../common/telemetry/namespace-sizes.ts";
+import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { Storage } from "../persistence/storage.ts";
+import type { ClientService } from "../requests/client-service.ts";
+import type { Database } from "../tree/database.ts";
+import { TreeLoader, TreeSnapshotter } from "../tree/tree-snapshotter.ts";
+import type { CommittedLog } from "./committed-log.ts";
+import type { RoleState } from "./role-world.ts";
+
+export interface ReplicaOptions {
+  readonly database: Database;
+  readonly storage: Storage;
+  readonly service: ClientService;
+  readonly committedLog: CommittedLog;
+  readonly counters: ServerCounters;
+  readonly environment: Pick<Environment, "wallMs">;
+  readonly report: Reporter;
+  readonly tracer: Tracer | null;
+}
+
+/**
+ * zookeeper.snapshotSizeFactor: if the range of the log is longer than this fraction of the snapshot, a snapshot is
+ * sent instead.
+ */
+const SNAPSHOT_SIZE_FACTOR = 0.33;
+
+export class Replica implements RoleState {
+  readonly database: Database;
+  readonly committedLog: CommittedLog;
+  readonly #storage: Storage;
+  readonly #service: ClientService;
+  readonly #counters: ServerCounters;
+  readonly #environment: Pick<Environment, "wallMs">;
+  readonly #report: Reporter;
+  readonly #tracer: Tracer | null;
+  #digestMismatchTold = false;
+  /** Called for a txn that changes the members of the ensemble. */
+  reconfigured: (list: string) => void = () => {};
+
+  constructor(options: ReplicaOptions) {
+    this.database = options.database;
+    this.committedLog = options.committedLog;
+    this.#storage = options.storage;
+    this.#service = options.service;
+    this.#counters = options.counters;
+    this.#environment = options.environment;
+    this.#report = options.report;
+    this.#tracer = options.tracer;
+  }
+
+  get lastProcessed(): Zxid {
+    return this.database.lastProcessedZxid;
+  }
+
+  get mostLogBytes(): number {
+    return Math.max(1 << 20, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
+  }
+
+  /** Stores an entry received by a learner. */
+  keep(zxid: Zxid, entry: Buffer): Buffer {
+    this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - timeOfEntry(entry)));
+    return this.committedLog.memory.keep(zxid, entry);
+  }
+
+  exact(exact: boolean): void {
+    this.database.exact = exact;
+  }
+
+  slices(): TreeSnapshotter {
+    return new TreeSnapshotter(this.database);
+  }
+
+  receive(): TreeLoader {
+    return new TreeLoader(this.database);
+  }
+
+  received(zxid: Zxid): void {
+    this.database.lastProcessedZxid = zxid;
+  }
+
+  deliver(zxid: Zxid, entry: Buffer): void {
+    const txn = decodeTxn(entry);
+    assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
+    this.deliverTxn(txn, entry);
+  }
+
+  /** Applies a committed txn. Watches fire before any reply. */
+  deliverTxn(txn: Txn, entry: Buffer): void {
+    const { database } = this;
+    assert(txn.zxid > database.lastProcessedZxid, "Commits come in zxid order, each once.");
+    if (this.#tracer !== null) this.#tracer.applied(txn.zxid);
+    const result = database.apply(txn);
+    this.committedLog.add(txn.zxid, entry);
+    const { body } = txn;
+    if (body.type === OpCode.reconfig) this.reconfigured(body.data?.toString("utf8") ?? "");
+    this.#counters.txnsApplied++;
+    countWrites(this.#counters.writeSizes, body);
+    this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
+    if (database.exact && txn.digest !== null && !this.#digestMismatchTold && !database.agreesWith(txn.digest)) {
+      this.#tellMismatch(txn);
+    }
+    this.#service.committed(txn, result);
+    if (this.#storage.snapshotDue) this.#storage.snapshot("count");
+  }
+
+  /**
+   * As in Apache ZooKeeper, a mismatch is reported once and is not fatal, because some Apache versions write wrong
+   * digests.
+   */
+  #tellMismatch({ zxid, type }: Txn): void {
+    this.#digestMismatchTold = true;
+    this.#report({
+      level: "error",
+      message: "the tree differs from its leader's: digest mismatch",
+      data: { zxid: `0x${zxid.toString(16)}`, type },
+    });
+  }
+}
+
+/** Path and data of each node that is created, changed or deleted. */
+function countWrites(sizes: NamespaceSizes, body: TxnBody): void {
+  if (body.type === OpCode.multi) for (const part of body.txns) countWrites(sizes, part);
+  else if (body.type === OpCode.closeSession)
+    for (const path of body.paths ?? []) sizes.add(path ?? "", path?.length ?? 0);
+  else if ("data" in body) sizes.add(body.path ?? "", (body.path?.length ?? 0) + (body.data?.length ?? 0));
+  else if (body.type === OpCode.delete || body.type === OpCode.deleteContainer)
+    sizes.add(body.path ?? "", body.path?.length ?? 0);
+}

@@ -1,0 +1,196 @@
+/**
+ * Everything that a server's roles need from their environment. `EnsembleMember` implements it with storage, tree,
+ * clients and sockets; the model checker with plain data (model-tests/models/zab), so that the exhaustive search
+ * executes the same roles.
+ */
+import type { QuorumConfig } from "../../../spec/quorum.ts";
+import type { Epoch, LearnerKind, PeerState, ServerId, SessionId, Vote, Zxid } from "../../../spec/vocabulary.ts";
+import type { Charts } from "../../common/charts/chart-runners.ts";
+import type { Reporter } from "../../common/io/environment.ts";
+import type { ServerCounters } from "../../common/telemetry/counters.ts";
+import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { Storage } from "../persistence/storage.ts";
+import type { Upstream } from "../requests/upstream.ts";
+import type { CommittedLog } from "./committed-log.ts";
+import type { SnapshotSlices } from "./leader/history-sender.ts";
+import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
+import type { PingedLink } from "./leader/leadership-proof.ts";
+import type { Primary } from "./leader/primary.ts";
+import type { SnapshotSink } from "./learner/leader-connection.ts";
+import type { PacketLink } from "./packet-link.ts";
+import type { RoleParts } from "./role-parts.ts";
+
+export interface RoleWorld {
+  readonly self: ServerId;
+  readonly kind: LearnerKind;
+  readonly standalone: boolean;
+  /** Whether observers may learn from this server while it follows (`observerMasterPort`). */
+  readonly servesObservers: boolean;
+  readonly limits: RoleLimits;
+  /** The quorum rule, and the text of NEWLEADER. Both must be read each time, since they can change during a role. */
+  readonly quorum: QuorumConfig;
+  readonly configText: string;
+  readonly membership: RoleMembership;
+  readonly log: RoleLog;
+  readonly state: RoleState;
+  readonly links: RoleLinks;
+  readonly clients: RoleClients;
+  readonly election: RoleElection;
+  readonly charts: Charts;
+  readonly parts: RoleParts;
+  readonly counters: ServerCounters;
+  readonly report: Reporter;
+  readonly tracer: Tracer | null;
+  /** Monotonic time in ms. */
+  nowMs(): number;
+  /**
+   * Recovery or a leader's snapshot has replaced the tree: nodes that were not created by a txn must be written again.
+   */
+  treeReplaced(): void;
+  /** Ends the server's process. */
+  exit(code: number, reason: string): void;
+}
+
+/** The server lists that have decided epochs: see src/server/replication/membership/joint-configuration.ts. */
+export interface RoleMembership {
+  /** Version of the present list: zxid of the txn that established it, 0 for a list from a file. */
+  readonly version: number;
+  /**
+   * `note`: the second line of `currentEpoch`. @returns why this server must not continue with this directory, or null
+   */
+  recovered(note: string | null): string | null;
+  /** The new note for `currentEpoch`, when this server leads or has its leader's whole history. */
+  noteFor(role: "leader" | "learner"): string | null;
+  /** Called at NEWLEADER, whose text contains the list that decides its epoch. */
+  follows(newLeaderText: string): void;
+  established(epoch: Epoch): void;
+  roleEnded(): void;
+  /** Why a leader must not replace this server's history, or null. */
+  readonly refusalToJoin: string | null;
+}
+
+/** For ensembles whose list never changes and is the same on all servers. */
+export const SAME_LIST: RoleMembership = {
+  version: 0,
+  recovered: () => null,
+  noteFor: () => null,
+  follows: () => {},
+  established: () => {},
+  roleEnded: () => {},
+  refusalToJoin: null,
+};
+
+export interface RoleLimits {
+  readonly tickTimeMs: number;
+  /** Time limits before a learner is synchronized, and afterwards. */
+  readonly initLimitMs: number;
+  readonly syncLimitMs: number;
+  /** Maximum size of a client's request forwarded by a synchronized learner. */
+  readonly maxPacketBytes: number;
+  /** Maximum number of bytes that wait for one learner. */
+  readonly learnerMemoryBytes: number;
+  /** A server that has found no leader for so long serves read-only clients; null: it does not. */
+  readonly readOnlyAfterMs: number | null;
+}
+
+/** The txn log and the epoch files; `Peer.fact` is notified when something has become durable. */
+export type RoleLog = Pick<
+  Storage,
+  | "logsTxns"
+  | "append"
+  | "flush"
+  | "markCommitted"
+  | "recover"
+  | "truncate"
+  | "snapshot"
+  | "writeEpoch"
+  | "readLog"
+  | "isQuiet"
+>;
+
+/** The replicated tree, and the committed txns that are kept for learners. */
+export interface RoleState {
+  readonly committedLog: CommittedLog;
+  readonly lastProcessed: Zxid;
+  /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
+  readonly mostLogBytes: number;
+  /** Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn. */
+  keep(zxid: Zxid, entry: Buffer): Buffer;
+  /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
+  deliver(zxid: Zxid, entry: Buffer): void;
+  /** False from the start of a synchronization until its history is applied: the tree may contain later txns too. */
+  exact(exact: boolean): void;
+  /** The tree as a stream for a learner. */
+  slices(): SnapshotSlices;
+  /** Prepares to receive a leader's stream; the tree is empty from now on. */
+  receive(): SnapshotSink;
+  /** The stream has ended: the tree is the leader's as of this txn. */
+  received(zxid: Zxid): void;
+}
+
+export type LearnerPort = "quorum" | "observerMaster";
+
+export interface RoleLinks {
+  /**
+   * Opens a connection to the leader, or to a follower that serves observers in its place; null if the address is
+   * unknown.
+   */
+  connect(leader: ServerId): PacketLink | null;
+  close(link: PacketLink): void;
+  /** Opens the port for a leader's learners, or the one for a follower's observers. */
+  listen(port: LearnerPort): void;
+  unlisten(port: LearnerPort): void;
+}
+
+export interface RoleClients {
+  /**
+   * From now on, requests of this server's clients are passed to `upstream`. Everything applied so far is committed.
+   * `proposedUpTo`: the last txn that is known and not applied yet, if there is one.
+   */
+  open(upstream: Upstream, epoch: Epoch, proposedUpTo?: Zxid): void;
+  /** Clients that allow read-only servers read this server's tree; no client can write. */
+  openReadOnly(): void;
+  /** The role ends: clients keep their connections until the next `open`, at most until then (monotonic ms). */
+  suspend(untilMs: number): void;
+  /** Disconnects all clients. */
+  close(): void;
+  synced(): void;
+  revalidated(sessionId: SessionId, valid: boolean): void;
+  renewed(): void;
+  /** Creates the object that turns requests into txns and has them broadcast. */
+  primary(broadcast: LeaderBroadcast, leadership: Leadership): Primary;
+}
+
+/** What a primary needs to know about its role. */
+export interface Leadership {
+  readonly mode: "leader" | "standalone";
+  /** Synchronized voters, which must confirm that this server still leads before a sync is answered. */
+  voters(): Iterable<PingedLink>;
+  ping(link: PingedLink): void;
+  /** No zxid is left in this epoch, so a new one is needed. */
+  exhausted(): void;
+}
+
+/** This server's part in elections. */
+export interface RoleElection {
+  /** The server has no leader; its own history is the content of its vote. */
+  look(zxid: Zxid, currentEpoch: Epoch): void;
+  /** The server serves in this epoch. */
+  established(epoch: Epoch): void;
+}
+
+/** Additional functions that elections need. They do not exist in models with an oracle. */
+export interface ElectionWorld extends Pick<RoleWorld, "self" | "quorum" | "charts"> {
+  readonly notifications: RoleNotifications;
+  /** This server has elected a leader, which may be itself. */
+  elected(leader: ServerId): void;
+  /** The elected leader will not be established, so this server must start a new election. */
+  outvoted(): void;
+}
+
+/** Notifications between servers in elections. Only the latest one to each server matters and replaces earlier ones. */
+export interface RoleNotifications {
+  /** Opens a channel if there is none. */
+  connect(to: ServerId): void;
+  send(to: ServerId, state: PeerState, vote: Vote): void;
+}

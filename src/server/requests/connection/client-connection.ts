@@ -1,0 +1,251 @@
+import type { Id, SessionId } from "../../../../spec/vocabulary.ts";
+import type { Environment } from "../../../common/io/environment.ts";
+import type { Effects, RemoteAddress, SocketId } from "../../../common/io/inputs-and-effects.ts";
+import type { Slab } from "../../../common/io/slab.ts";
+import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
+import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
+import type { AuthExchange } from "../../auth/auth-exchange.ts";
+import type { AuditedCaller } from "../audit.ts";
+import { connectionTable, isPaused } from "./connection-table.ts";
+import { type Outbox, SLAB_BYTES } from "./outbox.ts";
+import { type PendingRequest, RequestQueue } from "./request-queue.ts";
+
+/** Number of unsent bytes from which the socket is asked for a notification when they have been sent. */
+const DRAIN_ASKED_BYTES = 65_536;
+/** Memory of a write that waits in the process, in addition to its bytes. */
+const WAITING_WRITE_BYTES = 256;
+/** A reply that begins near the end of a slab would make the writer grow and copy. */
+const CHUNK_BYTES = SLAB_BYTES - 4096;
+
+const NO_SLABS: (Slab | null)[] = [];
+
+/** A shorter part of shared memory is copied, because it would keep much more than itself in memory. */
+const LEAST_SHARED_BYTES = 16_384;
+
+/** One client's connection: its chart state, its input and output, and the requests that its session waits for. */
+export class ClientConnection {
+  readonly socket: SocketId;
+  readonly remote: RemoteAddress;
+  readonly decoder: FrameDecoder;
+  readonly counters: ConnectionCounters;
+  readonly queue = new RequestQueue();
+  /** State in the server-connection chart. */
+  state: number = connectionTable.initial;
+  /** Bytes received before the first four are complete. */
+  opening: Buffer | null = null;
+  /** Whether the first four bytes were checked and are not a four-letter word. */
+  greeted = false;
+  sessionId = 0n as SessionId;
+  timeoutMs = 0;
+  /** Whether the session was created for this connection, rather than continued by the client. */
+  createsSession = false;
+  /** The client sent the readOnly byte, so it expects one in the answer (3.4 and later). */
+  sendsReadOnly = false;
+  /** Replaced instead of modified, because pending requests keep the list with which they were sent. */
+  authInfo: readonly Id[];
+  /** Approximate size of the identities that its logins have added. */
+  identityBytes = 0;
+  /** The client's fields for the audit log, if it is enabled. */
+  audited: AuditedCaller | null = null;
+  /** Monotonic time in ms at which the client last sent something or accepted output. */
+  heardMs: number;
+  /** Whether the client was active since the last report to the leader. */
+  touched = false;
+  /** `heardMs` at the last report. */
+  reportedMs = 0;
+  /** Monotonic time in ms: the session does not expire until its timeout after this (leases.ts). */
+  leaseFromMs = 0;
+  /** Moves of its session that were applied since it asked for the session. One of them is its own. */
+  moves = 0;
+  /**
+   * Whether the requests that came with its ConnectRequest are being read, and its client may have left it for another
+   * connection before they arrived.
+   */
+  mayBeAbandoned = false;
+  /** The SASL login in progress, or its end; null if none was started. */
+  login: AuthExchange | null = null;
+  /** A request that was read but must not be executed yet. */
+  stash: PendingRequest | null = null;
+  /** Monotonic time in ms since which its received requests wait, because it is held back; infinity if none does. */
+  waitingSinceMs = Number.POSITIVE_INFINITY;
+  /** Work for the watch events that its last write caused here. Its next writes will probably cause as many. */
+  workOfEvents = 0;
+  /** Length of the large request that is being received; 0 if there is none (largeRequestThreshold). */
+  largeBytes = 0;
+  /** Work done for this connection (cost.ts) in the turn with the given number. */
+  work = 0;
+  turn = 0;
+  /** Its reads count so many times: more than once if it must leave room for another client (cost.ts). */
+  weight = 1;
+  /**
+   * Whether its frames are being processed at present, so that processing need not be started again when reading is
+   * allowed.
+   */
+  parsing = false;
+  /** Size of the longest answer that may not have been sent yet, if it is very long. */
+  longAnswerBytes = 0;
+  /** The last list of children in the unsent output that other connections may have too. */
+  sharedList: Buffer | null = null;
+
+  readonly #outbox: Outbox;
+  #writer: JuteWriter | null = null;
+  /** Full slabs of this turn with their numbers of bytes; null if there are none, which is the normal case. */
+  #chunks: Buffer[] | null = null;
+  #chunkSlabs: (Slab | null)[] = NO_SLABS;
+  #chunkBytes = 0;
+  /** Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further events may extend it. */
+  #shared: Buffer | null = null;
+  #sharedFrom = 0;
+  #sharedTo = 0;
+  /**
+   * Memory of what was passed to the socket and may still be in the process, and how much of it the next SOCKET_DRAINED
+   * covers.
+   */
+  #unsent = 0;
+  #drainCovers = 0;
+
+  constructor(
+    socket: SocketId,
+    remote: RemoteAddress,
+    identities: readonly Id[],
+    maxFrame: number,
+    outbox: Outbox,
+    environment: Pick<Environment, "monotonicMs" | "wallMs">,
+  ) {
+    this.socket = socket;
+    this.remote = remote;
+    this.decoder = new FrameDecoder(maxFrame);
+    this.counters = new ConnectionCounters(environment.wallMs());
+    this.heardMs = environment.monotonicMs();
+    this.authInfo = identities;
+    this.#outbox = outbox;
+  }
+
+  /** The writer for replies and events, whose content is sent at the end of the turn. */
+  output(): JuteWriter {
+    if (this.#writer === null) this.#writer = this.#outbox.lend(this);
+    if (this.#shared !== null) this.#endShared(this.#writer, this.#shared);
+    return this.#writer;
+  }
+
+  /** Called after a complete message. Full slabs are set aside, so that the writer does not grow. */
+  written(): void {
+    const writer = this.#writer;
+    if (writer === null || writer.offset < CHUNK_BYTES) return;
+    const chunk = writer.take();
+    this.#setAside(chunk, writer.takenSlab);
+  }
+
+  /** Adds `memory[from, to)`, which other connections may send too, and which never changes. */
+  share(memory: Buffer, from: number, to: number): void {
+    if (memory !== this.#shared || from !== this.#sharedTo) {
+      this.output();
+      this.#shared = memory;
+      this.#sharedFrom = from;
+    }
+    this.#sharedTo = to;
+    this.#chunkBytes += to - from;
+  }
+
+  /** Bytes that have not been passed to the socket. */
+  get outputOfTurn(): number {
+    return this.unsent - this.#unsent;
+  }
+
+  /** Bytes written for this client that have not left the process. */
+  get unsent(): number {
+    return this.#unsent + this.#chunkBytes + (this.#writer === null ? 0 : this.#writer.offset);
+  }
+
+  /** Unsent bytes, plus the memory that waiting requests use or will use for their answers. */
+  get owed(): number {
+    return this.unsent + this.queue.charge;
+  }
+
+  /** Passes everything written to the socket. */
+  flush(effects: Effects): void {
+    const { socket } = this;
+    const writer = this.#writer;
+    if (writer === null) return;
+    if (this.#shared !== null) this.#endShared(writer, this.#shared);
+    const chunks = this.#chunks;
+    for (let i = 0; chunks !== null && i < chunks.length; i++) {
+      const slab = this.#chunkSlabs[i] as Slab | null;
+      const bytes = chunks[i] as Buffer;
+      effects.push({ type: "socket.write", socket, bytes, slab });
+      this.#unsent += bytes.length + WAITING_WRITE_BYTES;
+    }
+    if (writer.offset > 0) {
+      const bytes = writer.take();
+      effects.push({ type: "socket.write", socket, bytes, slab: writer.takenSlab });
+      this.#unsent += bytes.length + WAITING_WRITE_BYTES;
+    }
+    if (this.#unsent >= DRAIN_ASKED_BYTES && this.#drainCovers === 0) {
+      effects.push({ type: "socket.drain", socket });
+      this.#drainCovers = this.#unsent;
+    }
+    this.#giveBack(writer);
+  }
+
+  /** Discards output that was not passed to the socket. */
+  discard(): void {
+    this.sharedList = null;
+    if (this.#writer === null) return;
+    this.#shared = null;
+    this.#writer.reset();
+    this.#giveBack(this.#writer);
+  }
+
+  /** Everything before the last `socket.drain` has been sent. Asks again if there is much more output. */
+  drained(effects: Effects): void {
+    this.#unsent -= this.#drainCovers;
+    this.#drainCovers = 0;
+    if (this.unsent < this.longAnswerBytes) this.longAnswerBytes = 0;
+    if (this.sharedList !== null && this.unsent < this.sharedList.length) this.sharedList = null;
+    if (this.#unsent < DRAIN_ASKED_BYTES) return;
+    effects.push({ type: "socket.drain", socket: this.socket });
+    this.#drainCovers = this.#unsent;
+  }
+
+  /** For `cons`: whether reading is not paused, and whether output waits for the socket. */
+  get reading(): boolean {
+    return !isPaused[this.state];
+  }
+
+  get writing(): boolean {
+    return this.#drainCovers > 0;
+  }
+
+  #endShared(writer: JuteWriter, memory: Buffer): void {
+    const length = this.#sharedTo - this.#sharedFrom;
+    this.#shared = null;
+    this.#chunkBytes -= length;
+    const isShort = length < LEAST_SHARED_BYTES;
+    if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES))
+      return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+    if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);
+    const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
+    this.#setAside(isShort ? Buffer.from(part) : part, null);
+  }
+
+  #setAside(chunk: Buffer, slab: Slab | null): void {
+    if (this.#chunks === null) {
+      this.#chunks = [];
+      this.#chunkSlabs = [];
+    }
+    this.#chunks.push(chunk);
+    this.#chunkSlabs.push(slab);
+    this.#chunkBytes += chunk.length;
+  }
+
+  #giveBack(writer: JuteWriter): void {
+    this.#outbox.giveBack(writer);
+    this.#writer = null;
+    if (this.#chunks !== null) {
+      this.#chunks = null;
+      this.#chunkSlabs = NO_SLABS;
+    }
+    this.#chunkBytes = 0;
+  }
+}

@@ -1,0 +1,71 @@
+/** The times of a lease. model-tests/simulator/leases.test.ts checks what they guarantee. */
+import { expect, test } from "vitest";
+import { ping } from "../../../../model-tests/support/raw-requests.ts";
+import { StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
+
+/** A follower with a session of 6 s. The test confirms its reports. */
+function follower() {
+  const server = Object.assign(new StandaloneServer(), { mode: "follower", renew: () => {} });
+  const confirm = (): void => {
+    server.service.renewed();
+    server.endTurn();
+  };
+  return { server, client: server.connect(6000), confirm };
+}
+
+test("after a third of the timeout, answers wait for the leader's confirmation", () => {
+  const { server, client, confirm } = follower();
+  server.pass(1999);
+  expect(client.ask(...ping)).toHaveLength(1);
+  server.pass(1);
+  expect(client.ask(...ping)).toEqual([]);
+  confirm();
+  expect(client.replies()).toHaveLength(1);
+});
+
+test("a confirmation counts from when the reported client was heard, however late it comes", () => {
+  const { server, client, confirm } = follower();
+  server.pass(1000);
+  client.ask(...ping);
+  server.pass(1900);
+  client.ask(...ping);
+  server.time.ms += 100;
+  confirm();
+  expect(client.replies()).toEqual([]);
+});
+
+test("without a confirmation, a client is sent away after half of its timeout, and cannot come back", () => {
+  const { server, client } = follower();
+  server.pass(1000);
+  client.ask(...ping);
+  server.pass(1950);
+  expect(client.closed).toBe(false);
+  server.pass(50);
+  expect([client.closed, server.reports]).toMatchObject([true, [{ level: "warn", data: { count: 1 } }]]);
+  const again = server.accept();
+  expect([again.connect({ sessionId: client.sessionId }), again.closed]).toEqual([null, true]);
+});
+
+test.for([
+  [5999, 1],
+  [6000, 0],
+] as const)("a client that was silent for %i ms gets %i answers", ([silentMs, answers]) => {
+  const { server, client, confirm } = follower();
+  server.pass(silentMs);
+  client.ask(...ping);
+  confirm();
+  expect([client.replies().length, client.closed]).toEqual([answers, answers === 0]);
+});
+
+test("a reconnection does not extend the timeout beyond what the next leader would know", () => {
+  const { server, client } = follower();
+  expect(server.accept().connect({ sessionId: client.sessionId, timeOut: 30_000 })?.timeOut).toBe(6000);
+});
+
+test("a late report with a shorter timeout does not end a session early", () => {
+  const server = new StandaloneServer();
+  const { sessionId } = server.connect(30_000);
+  server.touch(sessionId, 4000);
+  server.pass(29_000);
+  expect(server.database.sessions.has(sessionId)).toBe(true);
+});

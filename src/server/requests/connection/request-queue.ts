@@ -1,0 +1,173 @@
+import type { Id } from "../../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { COSTLY_WORK } from "../scheduler/cost.ts";
+
+const SLAB_BYTES = 65_536;
+/** Up to this length, a loop is faster than a native call. */
+const SHORT_BYTES = 64;
+
+/**
+ * Copies of waiting requests, stored consecutively in slabs, because allocating memory for each would cost more than
+ * copying.
+ */
+export class KeptBytes {
+  /** Location of the last copy. */
+  bytes: Buffer = Buffer.alloc(0);
+  start = 0;
+  end = 0;
+
+  keep(bytes: Buffer, start: number, end: number): void {
+    const size = end - start;
+    const at = this.#room(size);
+    if (size > SHORT_BYTES) bytes.copy(this.bytes, at, start, end);
+    else for (let i = 0; i < size; i++) this.bytes[at + i] = bytes[start + i] as number;
+    this.start = at;
+    this.end = at + size;
+  }
+
+  /**
+   * Creates a waiting request with a copy of its record `bytes[start, end)`, because the received chunk is valid only
+   * during the call.
+   */
+  request(
+    xid: number,
+    op: number,
+    receivedMs: number,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    charge: number,
+    work = 0,
+  ): PendingRequest {
+    this.keep(bytes, start, end);
+    return new PendingRequest(xid, op, receivedMs, this.bytes, this.start, this.end, charge, work);
+  }
+
+  #room(size: number): number {
+    if (this.bytes.length - this.end >= size) return this.end;
+    this.bytes = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, size));
+    return 0;
+  }
+}
+
+const NOBODY: readonly Id[] = [];
+
+/** A request that could not be answered at once. */
+export class PendingRequest {
+  readonly xid: number;
+  /** OpCode. */
+  readonly op: number;
+  readonly receivedMs: number;
+  /** Its record is `bytes[start, end)`. A standalone server keeps no copy of writes. */
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+  /** Bytes that this request uses or will add to the output; they count for its connection until the answer. */
+  readonly charge: number;
+  /** Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for all others. */
+  readonly work: number;
+  /** Whether it is a write or a sync, which the ensemble answers. */
+  submitted = false;
+  /** Whether it was sent to a leader. It is a write then, or a sync. */
+  forwarded = false;
+  /** ErrorCode of the answer, if the request is not executed; otherwise OK. */
+  refusal: number = ErrorCode.OK;
+  /** The client's identities at the time of the request. */
+  authInfo: readonly Id[] = NOBODY;
+  /** Whether it is a sync that the ensemble has answered. */
+  completed = false;
+  next: PendingRequest | null = null;
+
+  constructor(
+    xid: number,
+    op: number,
+    receivedMs: number,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    charge: number,
+    work = 0,
+  ) {
+    this.xid = xid;
+    this.op = op;
+    this.receivedMs = receivedMs;
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    this.charge = charge;
+    this.work = work;
+  }
+}
+
+/**
+ * Whether this server can answer the request now: it was never submitted to the ensemble, or the ensemble has answered.
+ */
+export function isRunnable(request: PendingRequest | null): boolean {
+  return request !== null && (!request.submitted || request.completed);
+}
+
+/** Whether the request by itself takes a large part of a turn. */
+export function isCostly(request: PendingRequest | null): boolean {
+  return request !== null && request.work >= COSTLY_WORK;
+}
+
+/**
+ * The waiting requests of one session, in order. The first one is always a request that the ensemble answers, since
+ * reads are executed as soon as nothing precedes them.
+ */
+export class RequestQueue {
+  head: PendingRequest | null = null;
+  #tail: PendingRequest | null = null;
+  length = 0;
+  /** Sum of the charges. */
+  charge = 0;
+  /** Sum of the work, which is done at once when the preceding write is applied. */
+  work = 0;
+  /** Number of incomplete syncs in the queue. */
+  syncs = 0;
+
+  push(request: PendingRequest): void {
+    if (this.#tail === null) this.head = request;
+    else this.#tail.next = request;
+    this.#tail = request;
+    this.length++;
+    this.charge += request.charge;
+    this.work += request.work;
+  }
+
+  shift(): void {
+    const head = this.head;
+    if (head === null) return;
+    this.head = head.next;
+    if (head.next === null) this.#tail = null;
+    // Otherwise the garbage collector would keep every later request, too, once this one has moved to the old generation.
+    head.next = null;
+    this.length--;
+    this.charge -= head.charge;
+    this.work -= head.work;
+  }
+
+  /** Whether a leader may have one of these writes. */
+  get hasForwardedWrite(): boolean {
+    for (let request = this.head; request !== null; request = request.next)
+      if (request.forwarded && request.op !== OpCode.sync) return true;
+    return false;
+  }
+
+  /** All requests, oldest first. */
+  requests(): PendingRequest[] {
+    const requests: PendingRequest[] = [];
+    for (let request = this.head; request !== null; request = request.next) requests.push(request);
+    return requests;
+  }
+
+  clear(): void {
+    this.head = null;
+    this.#tail = null;
+    this.length = 0;
+    this.charge = 0;
+    this.work = 0;
+    this.syncs = 0;
+  }
+}

@@ -1,0 +1,57 @@
+import { expect, test } from "vitest";
+import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { ServerCounters } from "../../../common/telemetry/counters.ts";
+import { ClientConnection } from "./client-connection.ts";
+import { Connections } from "./connections.ts";
+import { WordAnswers } from "./word-answers.ts";
+
+const SLICE = "x".repeat(65_536);
+const CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };
+const ignore = (): void => {};
+
+function answering() {
+  const connections = new Connections(new ServerCounters(0), ignore, 10_000, ignore);
+  const words = new WordAnswers(connections);
+  const ask = (socket: number, text: Iterable<string>): ClientConnection => {
+    const connection = new ClientConnection(socket, { host: "h", port: 1 }, [], 1024, connections.outbox, CLOCK);
+    words.add(connection, text);
+    return connection;
+  };
+  const turn = (): string[] => {
+    const effects: Effects = [];
+    const again = words.endTurn(0, effects) ? ["again"] : [];
+    connections.flush(effects, () => false);
+    connections.handOver(effects);
+    return [...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`), ...again];
+  };
+  return { connections, ask, turn };
+}
+
+test("a short answer is sent in the turn of its word", () => {
+  const { ask, turn } = answering();
+  ask(1, ["im", "ok"]);
+  expect(turn()).toEqual(["write 1", "close 1"]);
+});
+
+test("answers take turns, and a long one continues only when its last slice was sent", () => {
+  const { ask, turn } = answering();
+  const long = ask(1, [SLICE, "end"]);
+  ask(3, ["imok"]);
+  expect(turn()).toEqual(["pause 1", "pause 3", "write 1", "drain 1", "again"]);
+  expect(turn()).toEqual(["write 3", "close 3", "again"]);
+  expect(turn()).toEqual([]);
+  long.drained([]);
+  expect(turn()).toEqual(["write 1", "close 1"]);
+});
+
+test("the listing for a lost connection is closed", () => {
+  const { connections, ask, turn } = answering();
+  const text = (function* () {
+    for (;;) yield SLICE;
+  })();
+  const connection = ask(1, text);
+  turn();
+  connections.step(connection, "LOST");
+  expect(turn()).toEqual([]);
+  expect(text.next().done).toBe(true);
+});

@@ -1,0 +1,114 @@
+import { expect, test } from "vitest";
+import * as op from "../../../../model-tests/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
+import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
+
+const PATH = `/${"x".repeat(500)}`;
+
+/** Clients that watch PATH and have not received their last answer yet. */
+function withSlowWatchers(count: number): { server: StandaloneServer; writer: RawClient; watchers: RawClient[] } {
+  const server = new StandaloneServer();
+  const writer = server.connect();
+  writer.one(...op.create(PATH));
+  writer.one(...op.create("/big", { data: Buffer.alloc(100_000) }));
+  const watchers = Array.from({ length: count }, () => server.connect());
+  for (const watcher of watchers) {
+    watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
+    watcher.one(...op.getData("/big"));
+    expect(watcher.drainAsked).toBe(true);
+  }
+  return { server, writer, watchers };
+}
+
+function change(writer: RawClient, times: number): void {
+  writer.send(Buffer.concat(Array.from({ length: times }, (_, at) => request(at + 1, ...op.setData(PATH, "")))));
+  while (writer.paused) writer.server.endTurn();
+}
+
+test("clients that do not read share the memory of their events", () => {
+  const { writer, watchers } = withSlowWatchers(20);
+  change(writer, 400);
+  const memory = new Set(watchers.flatMap(({ received }) => received.map(({ buffer }) => buffer)));
+  const bytes = [...memory].reduce((sum, { byteLength }) => sum + byteLength, 0);
+  const bytesOfOne = 400 * PATH.length;
+  expect(bytes).toBeLessThan(5 * bytesOfOne);
+  for (const watcher of watchers) expect(watcher.replies()).toHaveLength(400);
+});
+
+test("a client that does not read gets events and answers in their order", () => {
+  const { writer, watchers } = withSlowWatchers(2);
+  const [watcher] = watchers as [RawClient, RawClient];
+  const requests = Array.from({ length: 30 }, (_, at) => request(at + 1, ...op.setData(PATH, "")));
+  watcher.send(Buffer.concat(requests));
+  change(writer, 3);
+  const expected = requests.flatMap((_, at) => [-1, at + 1]);
+  expect(watcher.replies().map(({ xid }) => xid)).toEqual([...expected, -1, -1, -1]);
+});
+
+test("a few events for a client that does not read do not keep the memory of many", () => {
+  const { writer, watchers } = withSlowWatchers(1);
+  const [watcher] = watchers as [RawClient];
+  change(writer, 3);
+  const bytes = watcher.received.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
+  expect(bytes).toBeLessThan(10_000);
+  expect(watcher.replies()).toHaveLength(3);
+});
+
+test("a multi stops causing events at the limit of memory; a client with few events gets them", () => {
+  const server = new StandaloneServer({ clientMemoryBytes: 2 ** 20 });
+  const [writer, modest] = [server.connect(), server.connect()];
+  writer.one(...op.create(PATH));
+  modest.one(...op.exists("/last", true));
+  const watchers = Array.from({ length: 20 }, () => server.connect());
+  for (const watcher of watchers) watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
+  writer.one(...op.multi([...Array(1000).fill(op.setData(PATH, "")), op.create("/last")]));
+  expect(server.counters.watchesFired).toBeLessThan(2100);
+  expect(watchers.every(({ closed }) => closed)).toBe(true);
+  expect(server.reports.at(-1)?.message).toContain("zoetrope.clientMemory");
+  expect(modest.replies()).toHaveLength(1);
+});
+
+test("thousands of watches of a client that left are removed over several turns, and cause no events meanwhile", () => {
+  const server = new StandaloneServer();
+  const [writer, watcher] = [server.connect(), server.connect()];
+  const { watches } = server.service;
+  watcher.ask(
+    ...op.setWatches(
+      0,
+      [],
+      Array.from({ length: 10_000 }, (_, i) => `/${i}`),
+      [],
+    ),
+  );
+  while (watcher.paused) server.endTurn();
+  watcher.hangUp();
+  writer.one(...op.create("/0"));
+  expect(watches.watchCount).toBeGreaterThan(1000);
+  expect(server.counters.watchesFired).toBe(0);
+  for (let turn = 0; turn < 5; turn++) server.endTurn();
+  expect(watches.watchCount).toBe(0);
+});
+
+test.each([1, 200])("%i missed events precede the answer to setWatches, also for a client that is behind", (count) => {
+  const { server, watchers } = withSlowWatchers(1);
+  const paths = Array.from({ length: count }, (_, i) => `/${i}`);
+  for (const client of [server.connect(), ...watchers]) {
+    const replies = client.ask(...op.setWatches(0, paths, [], []), -8);
+    expect(replies.findIndex(({ xid }) => xid === -8)).toBe(count);
+  }
+});
+
+test.each(["role", "connection"])("no answer follows an event that was left out, even if the %s ends", (ending) => {
+  const server = new StandaloneServer({ clientMemoryBytes: 10_000 });
+  const client = server.connect();
+  client.one(...op.create(PATH));
+  client.one(...op.addWatch(PATH, AddWatchMode.persistent));
+  server.immediate = false;
+  client.ask(...op.multi(Array(50).fill(op.setData(PATH, ""))));
+  server.commit();
+  if (ending === "role") server.restartRole();
+  else server.service.disconnectAnswered([]);
+  server.endTurn();
+  expect(client.closed).toBe(true);
+  expect(client.replies().length).toBe(0);
+});

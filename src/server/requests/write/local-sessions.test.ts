@@ -1,0 +1,88 @@
+/** Local sessions, as recorded from Apache ZooKeeper 3.8.0 with localSessionsEnabled. */
+import { expect, test } from "vitest";
+import * as op from "../../../../model-tests/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
+import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { sessionPassword } from "../../../common/protocol/session-password.ts";
+
+const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
+
+/** Continues the session on a new connection. */
+function back(server: StandaloneServer, { sessionId }: RawClient): RawClient {
+  const client = server.accept();
+  client.connect({ sessionId, passwd: sessionPassword(sessionId), timeOut: 4000 });
+  return client;
+}
+
+test("a local session causes no txns except for its writes", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect();
+  expect(client.sessionId).not.toBe(0n);
+  expect(server.service.localSessionCount).toBe(1);
+  expect(server.database.lastProcessedZxid).toBe(0);
+  expect(client.one(...op.create("/n")).err).toBe(ErrorCode.OK);
+  expect(client.one(...op.closeSession).err).toBe(ErrorCode.OK);
+  expect(client.closed).toBe(true);
+  expect([server.database.lastProcessedZxid, server.service.localSessionCount]).toEqual([1, 0]);
+});
+
+test("its first ephemeral znode makes it a session of the ensemble, once, and the client does not notice", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect();
+  server.immediate = false;
+  client.send(Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.create(`/e${xid}`, { flags: 1 })))));
+  server.commit();
+  server.endTurn();
+  expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual([1, 2, 3].map((xid) => [xid, ErrorCode.OK]));
+  expect(server.database.lastProcessedZxid).toBe(4);
+  expect(server.database.sessions.has(client.sessionId)).toBe(true);
+  expect(server.service.localSessionCount).toBe(0);
+  server.immediate = true;
+  const multi = server.connect();
+  multi.one(...op.multi([op.create("/p"), op.create("/m", { flags: 1 })]));
+  expect(server.database.sessions.has(multi.sessionId)).toBe(true);
+});
+
+test("without upgrading it cannot create an ephemeral znode, and continues", () => {
+  const server = new StandaloneServer({ ...LOCAL, localSessionsUpgradingEnabled: false });
+  const client = server.connect();
+  expect(client.one(...op.create("/e", { flags: 1 })).err).toBe(ErrorCode.EPHEMERALONLOCALSESSION);
+  expect(client.one(...op.create("/n")).err).toBe(ErrorCode.OK);
+});
+
+test("its client can reconnect to this server, and without a sign of life it expires here", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect(4000);
+  client.hangUp();
+  server.pass(2000);
+  const again = back(server, client);
+  expect(again.one(...op.ping).err).toBe(ErrorCode.OK);
+  again.hangUp();
+  server.pass(7000);
+  server.pass(1000);
+  expect(server.service.localSessionCount).toBe(0);
+  expect(back(server, client).sessionId).toBe(0n);
+});
+
+test("requests of a closed session are not treated as those of a local one", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect();
+  client.one(...op.create("/e", { flags: 1 }));
+  client.one(...op.closeSession);
+  const body = op.bytesOf(op.create("/late")[1]);
+  server.submit({ sessionId: client.sessionId, cxid: 9, op: 1, body, authInfo: [], owner: server.serverId });
+  expect(server.database.tree.get("/late")).toBeUndefined();
+});
+
+test("a ping during a slow upgrade keeps the session alive", () => {
+  const server = new StandaloneServer(LOCAL);
+  const client = server.connect(18_000);
+  server.immediate = false;
+  client.send(request(1, ...op.create("/lock", { flags: 1 })));
+  server.pass(10_000);
+  client.send(request(-2, ...op.ping));
+  server.immediate = true;
+  server.commit();
+  server.pass(12_000);
+  expect(server.database.sessions.has(client.sessionId)).toBe(true);
+});

@@ -1,0 +1,47 @@
+import type { ServerId, SessionId } from "../../../spec/vocabulary.ts";
+import type { Environment } from "../../common/io/environment.ts";
+
+const MIN_INT64 = -0x8000000000000000n;
+
+/**
+ * The highest four bits of the clock in an id have this value if the session's password depends on a secret. Apache's clock
+ * counts from the start of the machine, and would reach it after eleven years.
+ */
+const MARK = 0x5n << 52n;
+const MARK_BITS = 0xfn << 52n;
+
+export function hasSecretPassword(id: bigint): boolean {
+  return (id & MARK_BITS) === MARK;
+}
+
+/**
+ * Session ids of one server: its id in the top byte, then 40 bits of clock, then a counter
+ * (SessionTrackerImpl.initializeNextSessionId). They use the wall clock, because a monotonic clock may restart at the
+ * same value.
+ */
+export class SessionIds {
+  readonly #secret: boolean;
+  #next: bigint;
+
+  /** `secret`: whether the passwords of these sessions depend on a secret. */
+  constructor(serverId: ServerId, environment: Environment, secret = false) {
+    this.#secret = secret;
+    const start = BigInt.asIntN(
+      64,
+      ((BigInt(environment.wallMs()) & 0xff_ffff_ffffn) << 16n) | (BigInt(serverId) << 56n),
+    );
+    // 0x8000000000000000 marks containers (EphemeralType).
+    this.#next = start === MIN_INT64 ? start + 1n : start;
+  }
+
+  /** Returns a new id that `taken` does not contain; the clock may have been set back since earlier ids were issued. */
+  next(taken: { has(id: SessionId): boolean }): SessionId {
+    for (;;) {
+      if (this.#secret) this.#next = (this.#next & ~MARK_BITS) | MARK;
+      else if (hasSecretPassword(this.#next)) this.#next |= MARK_BITS;
+      const id = this.#next as SessionId;
+      this.#next = BigInt.asIntN(64, this.#next + 1n);
+      if (id !== 0n && !taken.has(id)) return id;
+    }
+  }
+}

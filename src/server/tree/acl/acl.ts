@@ -1,0 +1,132 @@
+/**
+ * ACL checks, and the normalization of the lists that nodes store (ZooKeeperServer.checkACL,
+ * PrepRequestProcessor.fixupACL).
+ */
+import type { Acl, Id } from "../../../../spec/vocabulary.ts";
+import { granted } from "./acl-index.ts";
+import { isIpPattern } from "./ip-pattern.ts";
+
+/** If entries and identities make more pairs than this, an index is used. */
+const MOST_PAIRS = 32;
+/** Encoded size of an entry without its two texts. */
+const PERMS_AND_LENGTHS_BYTES = 12;
+
+export { OPEN_ACL, OPEN_ACL_KEY } from "./acl-cache.ts";
+
+/**
+ * `perms`: bits of Perms, of which one must be granted. An empty list allows everything, and so does an id of scheme
+ * "super".
+ */
+export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
+  if (acl.length === 0) return true;
+  if (isAnyone(acl[0]!) && (acl[0]!.perms & perms) !== 0) return true;
+  if (acl.length * (ids.length || 1) > MOST_PAIRS) return (granted(acl, ids) & perms) !== 0;
+  for (let i = 0; i < ids.length; i++) {
+    if (ids[i]!.scheme === "super") return true;
+  }
+  for (let i = 0; i < acl.length; i++) {
+    const entry = acl[i]!;
+    if ((entry.perms & perms) === 0) continue;
+    if (isAnyone(entry)) return true;
+    // The index remembers which addresses match, so that they are not parsed for each check.
+    if (entry.scheme === "ip") return (granted(acl, ids) & perms) !== 0;
+    for (let j = 0; j < ids.length; j++) {
+      const id = ids[j]!;
+      if (id.scheme === entry.scheme && id.id === entry.id) return true;
+    }
+  }
+  return false;
+}
+
+/** Number of bytes by which the expansion of "auth" entries may still enlarge a request. */
+export interface AclGrowth {
+  left: number;
+}
+
+/**
+ * The list that a create or setACL stores: without duplicates, and with "auth" replaced by the connection's
+ * authenticated ids. Returns null for INVALIDACL: the list is empty, a scheme is not in `schemes`, a scheme rejects its
+ * id, "auth" is used without authentication, or the expansion exceeds `growth` (a thousand entries of a client with
+ * fifty identities become fifty thousand).
+ */
+export function fixupAcl(
+  acl: readonly Acl[] | null,
+  ids: readonly Id[],
+  growth: AclGrowth,
+  schemes: readonly string[] = ["digest", "ip"],
+): readonly Acl[] | null {
+  if (acl === null || acl.length === 0) return null;
+  if (acl.length === 1 && isAnyone(acl[0] as Acl)) return acl;
+  const fixed: Acl[] = [];
+  const unique = acl.length === 1 ? acl : withoutDuplicates(acl);
+  for (const entry of unique) {
+    if (entry.scheme === "auth") {
+      const authenticated = ids.filter(({ scheme }) => scheme !== "ip" && schemes.includes(scheme));
+      if (authenticated.length === 0) return null;
+      for (const id of authenticated)
+        growth.left -= PERMS_AND_LENGTHS_BYTES + id.scheme.length + Buffer.byteLength(id.id);
+      if (growth.left < 0) return null;
+      for (const id of authenticated) fixed.push({ perms: entry.perms, scheme: id.scheme, id: id.id });
+    } else {
+      if (entry.scheme !== "world" && !schemes.includes(entry.scheme)) return null;
+      if (!isStorable(entry)) return null;
+      fixed.push(entry);
+    }
+  }
+  return fixed;
+}
+
+/** Keeps the first of equal entries, in order. */
+function withoutDuplicates(acl: readonly Acl[]): readonly Acl[] {
+  const seen = new Set<string>();
+  return acl.filter((entry, at) => {
+    // Repeated entries are decoded to the same object.
+    if (entry === acl[at - 1]) return false;
+    const { perms, scheme, id } = entry;
+    const before = seen.size;
+    seen.add(`${perms} ${scheme.length} ${scheme}${id}`);
+    return seen.size > before;
+  });
+}
+
+/** The list as getACL returns it to a client without ADMIN permission: digests are replaced by "x". */
+export function redactAcl(acl: readonly Acl[]): readonly Acl[] {
+  return acl.map((entry) => (entry.scheme === "digest" ? { ...entry, id: `${entry.id.split(":", 1)[0]}:x` } : entry));
+}
+
+function isAnyone(entry: Acl): boolean {
+  return entry.scheme === "world" && entry.id === "anyone";
+}
+
+function isStorable(entry: Acl): boolean {
+  switch (entry.scheme) {
+    case "world":
+      return entry.id === "anyone";
+    case "digest":
+      return isDigestId(entry.id);
+    case "ip":
+      return isIpPattern(entry.id);
+    case "x509":
+      // RFC 2253: attributes with values.
+      return /^[^=,]+=/.test(entry.id);
+    case "sasl":
+      return isPrincipal(entry.id);
+    default:
+      return false;
+  }
+}
+
+/** `name`, or a Kerberos name `name[/host]@realm` (KerberosName). */
+function isPrincipal(id: string): boolean {
+  return !id.includes("@") || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id);
+}
+
+/** Two parts separated by a colon, counted like Java's split, which ignores empty parts at the end. */
+function isDigestId(id: string): boolean {
+  const colon = id.indexOf(":");
+  if (colon < 0) return false;
+  if (id.indexOf(":", colon + 1) < 0) return colon < id.length - 1;
+  const parts = id.split(":");
+  while (parts.length > 0 && parts.at(-1) === "") parts.pop();
+  return parts.length === 2;
+}

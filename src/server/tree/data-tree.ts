@@ -1,0 +1,367 @@
+/** Read access to the replicated znodes. Only Database.apply changes them. */
+import type { Acl } from "../../../spec/vocabulary.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import type { AclCache } from "./acl/acl-cache.ts";
+import { type EphemeralKind, joinHalves, kindOfOwner } from "./ephemeral-owner.ts";
+import { CacheWarmer } from "./store/cache-warmer.ts";
+import { PathBytes } from "./store/path-bytes.ts";
+import {
+  ACL,
+  AVERSION,
+  CELL,
+  CHILD_COUNT,
+  CONTENT_CRC,
+  CTIME,
+  CVERSION,
+  CZXID,
+  DATA_LENGTH,
+  DIGEST,
+  MTIME,
+  MZXID,
+  NAME_LENGTH,
+  NEXT_SIBLING,
+  NO_NODE,
+  OWNER,
+  PATH_CRC,
+  PZXID,
+  ROOT,
+  VERSION,
+  type Znode,
+} from "./store/znode-records.ts";
+import type { ZnodeStore } from "./store/znode-store.ts";
+
+export type { EphemeralKind } from "./ephemeral-owner.ts";
+
+/** The stored stat (StatPersisted); clients see `cversion` as 2 * stored - numChildren. Times are in ms since 1970. */
+export interface StoredStat {
+  readonly czxid: number;
+  readonly mzxid: number;
+  readonly pzxid: number;
+  readonly ctime: number;
+  readonly mtime: number;
+  readonly version: number;
+  readonly cversion: number;
+  readonly aversion: number;
+  /** 0, a session id, or an encoded container or TTL owner; 64 bits, signed. */
+  readonly ephemeralOwner: bigint;
+}
+
+/** Number of 32-bit words in the Stat sent to clients: 68 bytes. */
+export const CLIENT_STAT_WORDS = 17;
+
+/** Receives the result of `fillRecord`. */
+export interface NodeNumbers extends Mutable<StoredStat> {
+  childCount: number;
+  dataLength: number;
+  pathCrc: number;
+  contentCrc: number;
+  digestCrc: number;
+}
+
+type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+const TWO_32 = 2 ** 32;
+/** A longer list of children needs more memory than a writer starts with. */
+const LONG_LIST_BYTES = 96 * 1024;
+
+export class DataTree {
+  /** Prefetches nodes for callers that know several upcoming reads. */
+  readonly warmer: CacheWarmer;
+  readonly #store: ZnodeStore;
+  readonly #acls: AclCache;
+  readonly #extendedTypes: boolean;
+  readonly #path = new PathBytes();
+  readonly #stat = new Int32Array(CLIENT_STAT_WORDS);
+  /** The result of the last `childList`; usually collected some time after it was sent. */
+  #list: WeakRef<Buffer> | null = null;
+
+  /** `extendedTypes`: owners with top byte 0xff are TTLs, not sessions. */
+  constructor(store: ZnodeStore, acls: AclCache, extendedTypes: boolean) {
+    this.warmer = new CacheWarmer(store);
+    this.#store = store;
+    this.#acls = acls;
+    this.#extendedTypes = extendedTypes;
+  }
+
+  get root(): Znode {
+    return ROOT;
+  }
+
+  get(path: string): Znode | undefined {
+    this.#path.set(path);
+    return orUndefined(this.#store.find(this.#path.bytes, 0, this.#path.length));
+  }
+
+  /** Looks up a path in the bytes of a request without creating a string. "" and "/" are the root. */
+  getByBytes(bytes: Buffer, start: number, end: number): Znode | undefined {
+    return orUndefined(this.#store.find(bytes, start, end));
+  }
+
+  path(node: Znode): string {
+    if (node === ROOT) return "/";
+    const length = this.#store.pathBytes(node);
+    const bytes = this.#path.room(length);
+    this.#store.writePathBefore(node, bytes, length);
+    return bytes.toString("utf8", 0, length);
+  }
+
+  /** Writes the path of a node that is not the root, without creating a string. */
+  writePath(writer: JuteWriter, node: Znode): void {
+    const length = this.#store.pathBytes(node);
+    const bytes = this.#path.room(length);
+    this.#store.writePathBefore(node, bytes, length);
+    writer.bufferRange(bytes, 0, length);
+  }
+
+  /** Length of the path in bytes; 0 for the root. */
+  pathBytes(node: Znode): number {
+    return this.#store.pathBytes(node);
+  }
+
+  /** The last component; "" for the root. */
+  name(node: Znode): string {
+    return this.#store.name(node);
+  }
+
+  parent(node: Znode): Znode | undefined {
+    return orUndefined(this.#store.parent(node));
+  }
+
+  /** A view into the tree's memory, valid until the next apply. */
+  data(node: Znode): Buffer | null {
+    const length = this.#store.word(node, DATA_LENGTH);
+    if (length < 0) return null;
+    const from = this.#store.dataOffset(node);
+    return this.#store.cellBytes(node).subarray(from, from + length);
+  }
+
+  /** Also 0 if the data is null. */
+  dataLength(node: Znode): number {
+    return Math.max(0, this.#store.word(node, DATA_LENGTH));
+  }
+
+  /** -1 = world:anyone ALL. */
+  aclKey(node: Znode): number {
+    return this.#store.word(node, ACL);
+  }
+
+  acl(node: Znode): readonly Acl[] {
+    return this.#acls.list(this.aclKey(node));
+  }
+
+  /** Approximate size of the encoded ACL. */
+  aclBytes(node: Znode): number {
+    return this.#acls.bytes(this.aclKey(node));
+  }
+
+  version(node: Znode): number {
+    return this.#store.word(node, VERSION);
+  }
+
+  /** The stored value, which counts creates only. */
+  cversion(node: Znode): number {
+    return this.#store.word(node, CVERSION);
+  }
+
+  aversion(node: Znode): number {
+    return this.#store.word(node, AVERSION);
+  }
+
+  czxid(node: Znode): number {
+    return this.#store.long(node, CZXID);
+  }
+
+  mzxid(node: Znode): number {
+    return this.#store.long(node, MZXID);
+  }
+
+  pzxid(node: Znode): number {
+    return this.#store.long(node, PZXID);
+  }
+
+  ctime(node: Znode): number {
+    return this.#store.long(node, CTIME);
+  }
+
+  mtime(node: Znode): number {
+    return this.#store.long(node, MTIME);
+  }
+
+  numChildren(node: Znode): number {
+    return this.#store.word(node, CHILD_COUNT);
+  }
+
+  ephemeralKind(node: Znode): EphemeralKind {
+    const store = this.#store;
+    return kindOfOwner(store.word(node, OWNER), store.word(node, OWNER + 1), this.#extendedTypes);
+  }
+
+  /** The stored value, which is also set for containers and TTL nodes. */
+  ephemeralOwner(node: Znode): bigint {
+    return joinHalves(this.#store.word(node, OWNER), this.#store.word(node, OWNER + 1));
+  }
+
+  /** Reads all numbers of the node at once. */
+  fillRecord(node: Znode, into: NodeNumbers): void {
+    const page = this.#store.page(node);
+    const at = this.#store.at(node);
+    into.czxid = page[at + CZXID]! * TWO_32 + (page[at + CZXID + 1]! >>> 0);
+    into.mzxid = page[at + MZXID]! * TWO_32 + (page[at + MZXID + 1]! >>> 0);
+    into.pzxid = page[at + PZXID]! * TWO_32 + (page[at + PZXID + 1]! >>> 0);
+    into.ctime = page[at + CTIME]! * TWO_32 + (page[at + CTIME + 1]! >>> 0);
+    into.mtime = page[at + MTIME]! * TWO_32 + (page[at + MTIME + 1]! >>> 0);
+    into.version = page[at + VERSION]!;
+    into.cversion = page[at + CVERSION]!;
+    into.aversion = page[at + AVERSION]!;
+    const ownerHigh = page[at + OWNER]!;
+    const ownerLow = page[at + OWNER + 1]!;
+    into.ephemeralOwner = (ownerHigh | ownerLow) === 0 ? 0n : joinHalves(ownerHigh, ownerLow);
+    into.childCount = page[at + CHILD_COUNT]!;
+    into.dataLength = Math.max(0, page[at + DATA_LENGTH]!);
+    into.pathCrc = page[at + PATH_CRC]!;
+    into.contentCrc = page[at + CONTENT_CRC]!;
+    into.digestCrc = page[at + DIGEST]!;
+  }
+
+  stat(node: Znode): StoredStat {
+    return {
+      czxid: this.czxid(node),
+      mzxid: this.mzxid(node),
+      pzxid: this.pzxid(node),
+      ctime: this.ctime(node),
+      mtime: this.mtime(node),
+      version: this.version(node),
+      cversion: this.cversion(node),
+      aversion: this.aversion(node),
+      ephemeralOwner: this.ephemeralOwner(node),
+    };
+  }
+
+  /** CRC-32 of path and data: the part of the node's digest that does not depend on the stat. */
+  contentCrc(node: Znode): number {
+    return this.#store.word(node, CONTENT_CRC);
+  }
+
+  /** CRC-32 of the node as included in the tree's digest; 0 for nodes below /zookeeper. */
+  digestOf(node: Znode): number {
+    return this.#store.word(node, DIGEST);
+  }
+
+  forEachChild(node: Znode, visit: (child: Znode) => void): void {
+    const store = this.#store;
+    for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) visit(child);
+  }
+
+  childNames(node: Znode): string[] {
+    const names: string[] = [];
+    this.forEachChild(node, (child) => names.push(this.#store.name(child)));
+    return names;
+  }
+
+  /** Number of nodes below this one. */
+  descendantCount(node: Znode): number {
+    const store = this.#store;
+    if (node === ROOT) return store.count - 1;
+    const end = store.after(node);
+    let count = 0;
+    for (let here = store.firstChild(node); here !== NO_NODE && here !== end; count++) {
+      const child = store.firstChild(here);
+      here = child === NO_NODE ? store.after(here) : child;
+    }
+    return count;
+  }
+
+  /** Writes the Stat that clients see, 68 bytes. */
+  writeStat(writer: JuteWriter, node: Znode): void {
+    this.fillStat(node, this.#stat);
+    writeWords(writer, this.#stat);
+  }
+
+  /** Stores the Stat that clients see as big-endian words. Containers and TTL nodes show no owner. */
+  fillStat(node: Znode, words: Int32Array): void {
+    const page = this.#store.page(node);
+    const at = this.#store.at(node);
+    const children = page[at + CHILD_COUNT]!;
+    const ownerHigh = page[at + OWNER]!;
+    const ownerLow = page[at + OWNER + 1]!;
+    const hasOwner = (ownerHigh | ownerLow) !== 0;
+    const isSession = hasOwner && kindOfOwner(ownerHigh, ownerLow, this.#extendedTypes) === "ephemeral";
+    const length = page[at + DATA_LENGTH]!;
+    words[0] = page[at + CZXID]!;
+    words[1] = page[at + CZXID + 1]!;
+    words[2] = page[at + MZXID]!;
+    words[3] = page[at + MZXID + 1]!;
+    words[4] = page[at + CTIME]!;
+    words[5] = page[at + CTIME + 1]!;
+    words[6] = page[at + MTIME]!;
+    words[7] = page[at + MTIME + 1]!;
+    words[8] = page[at + VERSION]!;
+    words[9] = page[at + CVERSION]! * 2 - children;
+    words[10] = page[at + AVERSION]!;
+    words[11] = isSession ? ownerHigh : 0;
+    words[12] = isSession ? ownerLow : 0;
+    words[13] = Math.max(0, length);
+    words[14] = children;
+    words[15] = page[at + PZXID]!;
+    words[16] = page[at + PZXID + 1]!;
+  }
+
+  /** Writes length and bytes; the length is -1 for null. */
+  writeData(writer: JuteWriter, node: Znode): void {
+    const length = this.#store.word(node, DATA_LENGTH);
+    writer.int(length);
+    if (length <= 0) return;
+    const from = this.#store.dataOffset(node);
+    writer.rawRange(this.#store.cellBytes(node), from, from + length);
+  }
+
+  /** Estimated size of the encoded list of children. */
+  childListBytes(node: Znode): number {
+    return this.#store.childLists.bytes(node, this.numChildren(node));
+  }
+
+  /** Whether the list of children is so long that clients should share it: see `childList`. */
+  hasLongChildList(node: Znode): boolean {
+    return this.childListBytes(node) > LONG_LIST_BYTES;
+  }
+
+  /**
+   * The vector of the children's names, which must not be changed: clients that list the same children get the same
+   * memory.
+   */
+  childList(node: Znode): Buffer {
+    const known = this.#store.childLists.listed === node ? this.#list?.deref() : undefined;
+    if (known !== undefined) return known;
+    const writer = new JuteWriter(this.childListBytes(node));
+    this.writeChildren(writer, node);
+    const list = writer.take();
+    this.#store.childLists.listed = node;
+    this.#list = new WeakRef(list);
+    return list;
+  }
+
+  /** Writes the vector of the children's names, in no particular order. */
+  writeChildren(writer: JuteWriter, node: Znode): void {
+    const store = this.#store;
+    const count = store.word(node, CHILD_COUNT);
+    writer.vectorCount(count);
+    const { arena } = store;
+    for (let child = store.firstChild(node); child !== NO_NODE; ) {
+      const page = store.page(child);
+      const at = store.at(child);
+      const length = page[at + NAME_LENGTH]!;
+      const cell = page[at + CELL]!;
+      const from = arena.offset(cell);
+      writer.bufferRange(arena.slab(cell), from, from + length);
+      child = page[at + NEXT_SIBLING] as Znode;
+    }
+  }
+}
+
+export function writeWords(writer: JuteWriter, words: Int32Array): void {
+  for (let i = 0; i < words.length; i++) writer.int(words[i]!);
+}
+
+function orUndefined(node: Znode): Znode | undefined {
+  return node === NO_NODE ? undefined : node;
+}

@@ -1,0 +1,156 @@
+/** Lists of ephemeral nodes by session, of container nodes and of TTL nodes, linked through the nodes' own records. */
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { joinHalves, kindOfOwner, ttlOf } from "./ephemeral-owner.ts";
+import type { Znode } from "./store/znode-records.ts";
+import { NEXT_OWNED, NO_NODE, OWNER, PREVIOUS_OWNED } from "./store/znode-records.ts";
+import type { ZnodeStore } from "./store/znode-store.ts";
+
+/** The ephemeral nodes of one session, whose id has the halves `high` and `low`. */
+interface SessionNodes {
+  readonly high: number;
+  readonly low: number;
+  first: Znode;
+  pathBytes: number;
+}
+
+export class OwnedNodes {
+  readonly #store: ZnodeStore;
+  readonly #extendedTypes: boolean;
+  readonly #bySession = new Map<bigint, SessionNodes>();
+  /** The list that was changed last. One txn may change it thousands of times. */
+  #recent: SessionNodes | null = null;
+  /** Total length of the paths of all ephemeral nodes. */
+  ephemeralPathBytes = 0;
+  #firstContainer = NO_NODE;
+  #firstTtl = NO_NODE;
+  #ephemerals = 0;
+  /** The next node of each running `nodesOf`. */
+  readonly #cursors = new Set<{ node: Znode }>();
+
+  constructor(store: ZnodeStore, extendedTypes: boolean) {
+    this.#store = store;
+    this.#extendedTypes = extendedTypes;
+  }
+
+  get ephemeralCount(): number {
+    return this.#ephemerals;
+  }
+
+  /** Sessions that own nodes. */
+  sessions(): Iterable<SessionId> {
+    return this.#bySession.keys() as Iterable<SessionId>;
+  }
+
+  firstOf(session: bigint): Znode {
+    return this.#bySession.get(session)?.first ?? NO_NODE;
+  }
+
+  /** Total length of the paths of the session's nodes. */
+  pathBytesOf(session: bigint): number {
+    return this.#bySession.get(session)?.pathBytes ?? 0;
+  }
+
+  next(node: Znode): Znode {
+    return this.#store.word(node, NEXT_OWNED) as Znode;
+  }
+
+  /** The tree may change between two nodes. An iteration that has begun must be finished or closed. */
+  *nodesOf(session: bigint): Generator<Znode> {
+    const cursor = { node: this.firstOf(session) };
+    this.#cursors.add(cursor);
+    try {
+      for (let { node } = cursor; node !== NO_NODE; node = cursor.node) {
+        cursor.node = this.next(node);
+        yield node;
+      }
+    } finally {
+      this.#cursors.delete(cursor);
+    }
+  }
+
+  /** Adds a node whose OWNER is set. */
+  add(node: Znode): void {
+    const high = this.#store.word(node, OWNER);
+    const low = this.#store.word(node, OWNER + 1);
+    switch (kindOfOwner(high, low, this.#extendedTypes)) {
+      case "persistent":
+        return;
+      case "container":
+        this.#firstContainer = this.#push(node, this.#firstContainer);
+        return;
+      case "ttl":
+        this.#firstTtl = this.#push(node, this.#firstTtl);
+        return;
+      case "ephemeral": {
+        const list = this.#listOf(high, low);
+        list.first = this.#push(node, list.first);
+        this.#count(list, node, 1);
+      }
+    }
+  }
+
+  remove(node: Znode): void {
+    const high = this.#store.word(node, OWNER);
+    const low = this.#store.word(node, OWNER + 1);
+    const kind = kindOfOwner(high, low, this.#extendedTypes);
+    if (kind === "persistent") return;
+    if (kind === "ephemeral") this.#count(this.#listOf(high, low), node, -1);
+    const next = this.next(node);
+    if (this.#cursors.size > 0) for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
+    const previous = this.#store.word(node, PREVIOUS_OWNED) as Znode;
+    if (next !== NO_NODE) this.#store.setWord(next, PREVIOUS_OWNED, previous);
+    if (previous !== NO_NODE) this.#store.setWord(previous, NEXT_OWNED, next);
+    else if (kind === "container") this.#firstContainer = next;
+    else if (kind === "ttl") this.#firstTtl = next;
+    else if (next !== NO_NODE) this.#listOf(high, low).first = next;
+    else {
+      this.#bySession.delete(joinHalves(high, low));
+      this.#recent = null;
+    }
+  }
+
+  forEachContainer(visit: (node: Znode) => void): void {
+    for (let node = this.#firstContainer; node !== NO_NODE; node = this.next(node)) visit(node);
+  }
+
+  forEachTtl(visit: (node: Znode, ttlMs: number) => void): void {
+    for (let node = this.#firstTtl; node !== NO_NODE; node = this.next(node)) {
+      visit(node, ttlOf(this.#store.word(node, OWNER), this.#store.word(node, OWNER + 1)));
+    }
+  }
+
+  /** Called when the tree was emptied. */
+  reset(): void {
+    for (const cursor of this.#cursors) cursor.node = NO_NODE;
+    this.#bySession.clear();
+    this.#firstContainer = NO_NODE;
+    this.#firstTtl = NO_NODE;
+    this.#ephemerals = 0;
+    this.ephemeralPathBytes = 0;
+    this.#recent = null;
+  }
+
+  /** Creates the list if the session has none. */
+  #listOf(high: number, low: number): SessionNodes {
+    if (this.#recent?.high === high && this.#recent.low === low) return this.#recent;
+    const session = joinHalves(high, low);
+    const known = this.#bySession.get(session);
+    this.#recent = known ?? { high, low, first: NO_NODE, pathBytes: 0 };
+    if (known === undefined) this.#bySession.set(session, this.#recent);
+    return this.#recent;
+  }
+
+  #count(list: SessionNodes, node: Znode, change: 1 | -1): void {
+    const bytes = change * this.#store.pathBytes(node);
+    list.pathBytes += bytes;
+    this.ephemeralPathBytes += bytes;
+    this.#ephemerals += change;
+  }
+
+  #push(node: Znode, first: Znode): Znode {
+    this.#store.setWord(node, NEXT_OWNED, first);
+    this.#store.setWord(node, PREVIOUS_OWNED, NO_NODE);
+    if (first !== NO_NODE) this.#store.setWord(first, PREVIOUS_OWNED, node);
+    return node;
+  }
+}

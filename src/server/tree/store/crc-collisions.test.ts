@@ -1,0 +1,37 @@
+import { expect, test, vi } from "vitest";
+import { collidingNames } from "../../../../model-tests/support/colliding-names.ts";
+import { crc32 } from "./crc32.ts";
+import { NO_NODE, ROOT } from "./znode-records.ts";
+import { ZnodeStore } from "./znode-store.ts";
+
+test("names with the same CRC-32 are found and removed as fast as others", () => {
+  const names = collidingNames(10_000).map((name) => Buffer.from(`/${name}`));
+  expect(new Set(names.map((name) => crc32(name, 0, name.length, 0))).size).toBe(1);
+  expect(new Set(names.map(String)).size).toBe(names.length);
+  const store = new ZnodeStore(true);
+  const startedMs = performance.now();
+  const nodes = names.map((name) => store.insertNew(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0));
+  expect(store.insertNew(ROOT, names[9999]!, 0, names[0]!.length, Buffer.alloc(0), 0, 0)).toBe(NO_NODE);
+  for (const [at, name] of names.entries()) expect(store.find(name, 0, name.length)).toBe(nodes[at]);
+  for (const [at, name] of names.entries()) {
+    if (at % 2 === 0) store.remove(store.findChild(ROOT, name, 0, name.length));
+  }
+  // With unbounded chains this took minutes.
+  expect(performance.now() - startedMs).toBeLessThan(10_000);
+  const found = names.map((name) => store.find(name, 0, name.length) !== NO_NODE);
+  expect(found).toEqual(names.map((_, at) => at % 2 === 1));
+});
+
+test("among equal CRCs, a search for a child builds no path, and only exact paths are found", () => {
+  const store = new ZnodeStore(true);
+  const find = (path: string) => store.find(Buffer.from(`..${path}..`), 2, 2 + path.length);
+  const names = collidingNames(40).map((name) => Buffer.from(`/${name}`));
+  const last = names.at(-1)!;
+  const parent = names.map((name) => store.insert(ROOT, name, 0, name.length, null)).at(-1)!;
+  const child = names.map((name) => store.insert(parent, name, 0, name.length, null)).at(-1)!;
+  const built = vi.spyOn(store, "writePathBefore");
+  expect(store.findChild(child, last, 0, last.length)).toBe(NO_NODE);
+  expect(built.mock.calls.length).toBe(0);
+  expect([`${last}`, `${last}${last}`].map(find)).toEqual([parent, child]);
+  for (const path of [`${last}/`, `/${last}`, `x${last.subarray(1)}`, `/none${last}`]) expect(find(path)).toBe(NO_NODE);
+});

@@ -1,0 +1,287 @@
+/**
+ * The watches on this server (WatchManager, its two tables and WatcherModeManager in one). A registration is a record
+ * of integers in two lists, one per path and one per watcher. An event costs time only for the watchers it reaches, a
+ * closing connection only for its own registrations, and watches need no JavaScript objects.
+ *
+ * Deviation from 3.8: there, a standard watch replaces a persistent one of the same connection and path, which is then
+ * lost after one event (ZOOKEEPER-4466). Here they coexist, as from 3.9 on. Removal selects by table, whatever the
+ * mode, as in 3.8.
+ */
+
+import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { EventType } from "../../../common/protocol/watch-events.ts";
+import { RadixTree } from "../store/radix-tree.ts";
+import { WatchRecords } from "./watch-records.ts";
+
+/** Called by the database while it applies a txn. */
+export interface WatchTriggers {
+  /** Whether there are no watches at all, so that nobody needs to be told anything. */
+  readonly isEmpty: boolean;
+  nodeCreated(path: string, zxid: Zxid): void;
+  nodeDeleted(path: string, zxid: Zxid): void;
+  nodeDataChanged(path: string, zxid: Zxid): void;
+}
+
+/** `data`: set by getData and exists. `child`: set by getChildren. The others: set by addWatch. */
+export type WatchKind = "data" | "child" | "persistent" | "persistentRecursive";
+
+/** The table that a check or a removal refers to (WatcherType). */
+export type WatchSelection = "data" | "child" | "any";
+
+/**
+ * Called while a txn is applied, once for each event, with everybody who is to receive it. Must not apply another txn, but
+ * may remove watchers.
+ */
+export type WatchSink<W> = (watchers: readonly W[], type: EventType, path: string, zxid: Zxid) => void;
+
+/** Bits of a registration: one per table and mode. Standard watches are removed after one event. */
+const DATA = 1;
+const CHILD = 2;
+const PERSISTENT_DATA = 4;
+const PERSISTENT_CHILD = 8;
+const RECURSIVE_DATA = 16;
+const RECURSIVE_CHILD = 32;
+const DATA_TABLE = DATA | PERSISTENT_DATA | RECURSIVE_DATA;
+const CHILD_TABLE = CHILD | PERSISTENT_CHILD | RECURSIVE_CHILD;
+const RECURSIVE = RECURSIVE_DATA | RECURSIVE_CHILD;
+
+const BITS_OF_KIND: Readonly<Record<WatchKind, number>> = {
+  data: DATA,
+  child: CHILD,
+  persistent: PERSISTENT_DATA | PERSISTENT_CHILD,
+  persistentRecursive: RECURSIVE,
+};
+
+const BITS_OF_SELECTION: Readonly<Record<WatchSelection, number>> = {
+  data: DATA_TABLE,
+  child: CHILD_TABLE,
+  any: DATA_TABLE | CHILD_TABLE,
+};
+
+/** Removing so many registrations takes one or two milliseconds. */
+const REMOVALS_OF_TURN = 2000;
+
+/** A watch on this path may take as long to add or remove as so many on short paths. */
+export function weightOf(path: string): number {
+  return 1 + (path.length >>> 6);
+}
+
+export class WatchTable<W extends object> implements WatchTriggers {
+  readonly #sink: WatchSink<W>;
+  #records = new WatchRecords<W>();
+  /** Recipients of the present event. They are collected first, because the sink may change the table. */
+  readonly #reached: W[] = [];
+  #dataWatches = 0;
+  #childWatches = 0;
+  /** The paths with recursive watches, and how many watches each has. */
+  readonly #recursive = new RadixTree<number>();
+  /** Watchers that were removed, but still have registrations, which no event reaches. */
+  readonly #leaving = new Set<W>();
+  /** Number of registrations that may still be removed before the next `sweep`. */
+  #removalsLeft = REMOVALS_OF_TURN;
+
+  constructor(sink: WatchSink<W>) {
+    this.#sink = sink;
+  }
+
+  get isEmpty(): boolean {
+    return this.#records.count === 0;
+  }
+
+  add(watcher: W, path: string, kind: WatchKind): void {
+    // Registrations must not be added faster than old ones are removed.
+    if (this.#leaving.size > 0) this.#removalsLeft += weightOf(path);
+    const record = this.#records.ensure(watcher, path);
+    this.#setBits(record, this.#records.bits(record) | BITS_OF_KIND[kind]);
+  }
+
+  /** Memory in bytes used by the watches of this watcher. */
+  bytesOf(watcher: W): number {
+    return this.#records.bytesOf(watcher);
+  }
+
+  /** checkWatches. */
+  has(watcher: W, path: string, selection: WatchSelection): boolean {
+    const record = this.#records.find(watcher, path);
+    return record !== 0 && (this.#records.bits(record) & BITS_OF_SELECTION[selection]) !== 0;
+  }
+
+  /** removeWatches; returns false if there was no such watch (NOWATCHER). */
+  remove(watcher: W, path: string, selection: WatchSelection): boolean {
+    if (!this.has(watcher, path, selection)) return false;
+    const record = this.#records.find(watcher, path);
+    this.#setBits(record, this.#records.bits(record) & ~BITS_OF_SELECTION[selection]);
+    return true;
+  }
+
+  /**
+   * Called when the connection closed: the watcher gets no more events. If there are thousands of registrations to
+   * remove, `sweep` continues with them.
+   */
+  removeWatcher(watcher: W): void {
+    if (!this.#removeSome(watcher)) this.#leaving.add(watcher);
+  }
+
+  /** To be called at the end of each turn. Returns whether registrations of removed watchers are left for the next. */
+  sweep(): boolean {
+    for (const watcher of this.#leaving) {
+      if (!this.#removeSome(watcher)) break;
+      this.#leaving.delete(watcher);
+    }
+    this.#removalsLeft = REMOVALS_OF_TURN;
+    if (this.#leaving.size > 0) return true;
+    if (this.#records.isMostlyUnused) this.#records = this.#records.compacted();
+    return false;
+  }
+
+  /** Triggers NodeCreated, then NodeChildrenChanged on the parent. */
+  nodeCreated(path: string, zxid: Zxid): void {
+    if (this.#records.count === 0) return;
+    this.trigger(path, EventType.created, zxid);
+    this.trigger(parentOf(path), EventType.childrenChanged, zxid);
+  }
+
+  /** Triggers NodeDeleted, once for a watcher in both tables, then NodeChildrenChanged on the parent. */
+  nodeDeleted(path: string, zxid: Zxid): void {
+    if (this.#records.count === 0) return;
+    this.trigger(path, EventType.deleted, zxid);
+    this.trigger(parentOf(path), EventType.childrenChanged, zxid);
+  }
+
+  nodeDataChanged(path: string, zxid: Zxid): void {
+    if (this.#records.count === 0) return;
+    this.trigger(path, EventType.dataChanged, zxid);
+  }
+
+  /** Passes one event to the sink before it returns. */
+  trigger(path: string, type: EventType, zxid: Zxid): void {
+    const records = this.#records;
+    records.startGathering();
+    this.#gather(path, reachedBy(type), type);
+    if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
+      const mask = type === EventType.deleted ? RECURSIVE : RECURSIVE_DATA;
+      for (const above of this.#recursive.prefixesOf(path))
+        if (above === "/" || path[above.length] === "/") this.#gather(above, mask, type);
+    }
+    const reached = this.#reached;
+    if (reached.length === 0) return;
+    this.#sink(reached, type, path, zxid);
+    reached.length = 0;
+  }
+
+  /** Number of data and child watches; a registration in both tables counts twice. */
+  get watchCount(): number {
+    return this.#dataWatches + this.#childWatches;
+  }
+
+  get dataWatchCount(): number {
+    return this.#dataWatches;
+  }
+
+  countWithDataWatches(what: "paths" | "watchers"): number {
+    return this.#records.countDistinct(what, DATA_TABLE);
+  }
+
+  /** Watched paths with the watchers of their data. The table may change between two paths. */
+  *dataWatchersByPath(): Generator<readonly [string, readonly W[]]> {
+    const records = this.#records;
+    for (const [path, first] of records.paths()) {
+      const watchers: W[] = [];
+      for (let record = first; record !== 0; record = records.nextOfPath(record)) {
+        if ((records.bits(record) & DATA_TABLE) !== 0) watchers.push(records.watcher(record));
+      }
+      if (watchers.length > 0) yield [path, watchers];
+    }
+  }
+
+  /** Paths on which this watcher has data watches, in the order of registration. */
+  dataWatchesOf(watcher: W): string[] {
+    const records = this.#records;
+    const first = records.firstOfWatcher(watcher);
+    let count = 0;
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at)) count += one(records.bits(at) & DATA_TABLE);
+    // A growing array would leave twice its size as garbage.
+    const paths = new Array<string>(count);
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at))
+      if ((records.bits(at) & DATA_TABLE) !== 0) paths[--count] = records.path(at);
+    return paths;
+  }
+
+  /** Removes all watches. */
+  clear(): void {
+    this.#records = new WatchRecords();
+    this.#dataWatches = 0;
+    this.#childWatches = 0;
+    this.#recursive.clear();
+    this.#leaving.clear();
+  }
+
+  /** Returns whether all registrations of the watcher are removed now. */
+  #removeSome(watcher: W): boolean {
+    let record = this.#records.firstOfWatcher(watcher);
+    while (record !== 0 && this.#removalsLeft > 0) {
+      this.#removalsLeft -= weightOf(this.#records.path(record));
+      const next = this.#records.nextOfWatcher(record);
+      this.#setBits(record, 0);
+      record = next;
+    }
+    return record === 0;
+  }
+
+  #gather(path: string, mask: number, type: EventType): void {
+    const records = this.#records;
+    let record = records.firstOfPath(path);
+    while (record !== 0) {
+      const next = records.nextOfPath(record);
+      const bits = records.bits(record);
+      if ((bits & mask) !== 0) {
+        const watcher = records.watcher(record);
+        const hasLeft = this.#leaving.size > 0 && this.#leaving.has(watcher);
+        if (!hasLeft && records.gatherOnce(record)) this.#reached.push(watcher);
+        const spent = hasLeft ? bits : bits & spentBy(type) & mask;
+        if (spent !== 0) this.#setBits(record, bits & ~spent);
+      }
+      record = next;
+    }
+  }
+
+  /** Updates the counts, and removes a registration without bits. */
+  #setBits(record: number, bits: number): void {
+    const before = this.#records.bits(record);
+    this.#dataWatches += one(bits & DATA_TABLE) - one(before & DATA_TABLE);
+    this.#childWatches += one(bits & CHILD_TABLE) - one(before & CHILD_TABLE);
+    const recursive = one(bits & RECURSIVE) - one(before & RECURSIVE);
+    if (recursive !== 0) this.#countRecursive(this.#records.path(record), recursive);
+    if (bits === 0) this.#records.remove(record);
+    else this.#records.setBits(record, bits);
+  }
+
+  #countRecursive(path: string, change: number): void {
+    const count = (this.#recursive.get(path) ?? 0) + change;
+    if (count === 0) this.#recursive.delete(path);
+    else this.#recursive.set(path, count);
+  }
+}
+
+/**
+ * Bits of the registrations on the path itself that an event reaches. Recursive watches never receive
+ * NodeChildrenChanged.
+ */
+function reachedBy(type: EventType): number {
+  if (type === EventType.deleted) return DATA_TABLE | CHILD_TABLE;
+  return type === EventType.childrenChanged ? CHILD | PERSISTENT_CHILD : DATA_TABLE;
+}
+
+/** Bits of the standard watches that an event removes. */
+function spentBy(type: EventType): number {
+  if (type === EventType.deleted) return DATA | CHILD;
+  return type === EventType.childrenChanged ? CHILD : DATA;
+}
+
+function one(bits: number): number {
+  return bits === 0 ? 0 : 1;
+}
+
+function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf("/")) || "/";
+}
