@@ -5,7 +5,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 const source = (path: string): string => fileURLToPath(new URL(`src/${path}`, import.meta.url));
 
 /** Small files with tests of half a minute and more. */
-const LONG = /(paths\/paths|proof\/oracle|models\/zab|ensembles\/(failover|migration|observer-master))\.test\.ts$/;
+const LONG = /(paths\/paths|self-test\/oracle|models\/zab|ensembles\/(failover|migration|observer-master))\.test\.ts$/;
 /** Unit tests, most of which take less than a second. They come last, so that both workers finish at the same time. */
 const SHORT = /\/(src|spec)\//;
 
@@ -26,7 +26,7 @@ export default defineConfig({
     alias: [
       { find: /^zoetrope$/, replacement: source("client/index.ts") },
       { find: /^zoetrope\/recipes$/, replacement: source("client/recipes/index.ts") },
-      { find: /^zoetrope\/compat\/(.*)$/, replacement: source("compat/$1.ts") },
+      { find: /^zoetrope\/compat\/(.*)$/, replacement: source("client/compat/$1.ts") },
       { find: /^zoetrope\/testing$/, replacement: source("testing/index.ts") },
     ],
   },

@@ -1,5 +1,5 @@
 /** `npm run bench`: checks whether costs have changed since the recorded commit, or prints tables of all speeds. */
-import { runCommand } from "../model-tests/support/command-line.ts";
+import { runCommand } from "../src/cli/command-line.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
 import { measure } from "./measure.ts";
 import { parseOptions, USAGE } from "./options.ts";

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { UsageError } from "../model-tests/support/command-line.ts";
+import { UsageError } from "../src/cli/command-line.ts";
 import { thisMachine } from "./machine.ts";
 import type { Measurement } from "./measurement.ts";
 import type { MeasureOptions } from "./options.ts";

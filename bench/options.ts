@@ -1,6 +1,6 @@
 /** The command line of `npm run bench`. */
 import { parseArgs } from "node:util";
-import { UsageError } from "../model-tests/support/command-line.ts";
+import { UsageError } from "../src/cli/command-line.ts";
 import { SETS, type SetName } from "./scenarios.ts";
 
 /** Compares two revisions side by side. */

@@ -1,11 +1,11 @@
 /** Writes two large valid runs into the given folders, to measure the speed of the checker. */
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { HISTORY_FILE, HISTORY_FORMAT, HISTORY_VERSION, MANIFEST_FILE, type RunManifest } from "./histories/format.ts";
-import { LegalWorld } from "./proof/legal-world.ts";
-import { everything, registerMix } from "./proof/mixes.ts";
-import type { Mix } from "./proof/requests.ts";
-import { logOf } from "./proof/txns.ts";
+import { LegalWorld } from "./checker/self-test/legal-world.ts";
+import { everything, registerMix } from "./checker/self-test/mixes.ts";
+import type { Mix } from "./checker/self-test/requests.ts";
+import { logOf } from "./checker/self-test/txns.ts";
+import { HISTORY_FILE, HISTORY_FORMAT, HISTORY_VERSION, MANIFEST_FILE, type RunManifest } from "./history/format.ts";
 
 const SERVERS = 3;
 const BUFFER_CHARS = 1 << 20;

@@ -55,7 +55,7 @@ export function readRepository(root: string): Files {
   return files;
 }
 
-/** Helpers of tests are in model-tests/support. */
+/** Helpers of tests are in src/testing/support. */
 function isTest(file: string): boolean {
   return /\.(test|bench)\.ts$/.test(file);
 }

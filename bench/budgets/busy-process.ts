@@ -1,6 +1,6 @@
 /** The busy client of fairness.ts: `node busy-process.js PORT reads|writes`. Works while its parent says so. */
 import { constants, setPriority } from "node:os";
-import { create, getData, setData } from "../../model-tests/support/raw-requests.ts";
+import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
 import { CostlyClient } from "./costly-client.ts";
 
 const OUTSTANDING = 10_000;

@@ -1,7 +1,7 @@
 /** A client that sends any requests without waiting for answers, and may stop reading the answers. */
 import { connect, type Socket } from "node:net";
-import type { RawRequest } from "../../model-tests/support/raw-requests.ts";
 import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
+import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
 import { connectFrame, frame } from "../load/requests.ts";
 
 const MAX_ANSWER_BYTES = 0x7fffffff;

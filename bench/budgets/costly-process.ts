@@ -4,7 +4,7 @@
  */
 
 import { constants, setPriority } from "node:os";
-import { sleep } from "../../model-tests/support/until.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
 import { CostlyClient } from "./costly-client.ts";
 import { COSTS, type Place } from "./costs/index.ts";
 

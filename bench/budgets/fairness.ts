@@ -4,8 +4,8 @@
  */
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { create, getData, type RawRequest, setData } from "../../model-tests/support/raw-requests.ts";
-import { sleep } from "../../model-tests/support/until.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
+import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 import { frame } from "../load/requests.ts";
 import { WireSession } from "../load/wire-session.ts";

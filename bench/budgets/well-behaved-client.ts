@@ -2,7 +2,7 @@
  * A well-behaved client: a read and a write every 50 ms, and sessions that only send pings. Measures delays and lost
  * sessions.
  */
-import { create, getData, setData } from "../../model-tests/support/raw-requests.ts";
+import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 import { frame } from "../load/requests.ts";
 import { WireSession } from "../load/wire-session.ts";

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { UsageError } from "../../model-tests/support/command-line.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { thisMachine } from "../machine.ts";
 import type { CompareOptions } from "../options.ts";
 import { BASELINE, CHECKOUT, HISTORY, RESULTS } from "../paths.ts";

@@ -1,4 +1,4 @@
-import { noArguments, runCommand } from "../../model-tests/support/command-line.ts";
+import { noArguments, runCommand } from "../../src/cli/command-line.ts";
 import { HISTORY } from "../paths.ts";
 import { recall, trend } from "./history.ts";
 

@@ -5,7 +5,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { UsageError } from "../../model-tests/support/command-line.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { CHECKOUT, REVISIONS } from "../paths.ts";
 
 /** Packages that influence a build or a server. */

@@ -3,7 +3,7 @@
  * tree.
  */
 
-import { until } from "../../model-tests/support/until.ts";
+import { until } from "../../linearizability/cluster/until.ts";
 import { Histogram } from "../load/histogram.ts";
 import { runLoad } from "../load/run-load.ts";
 import { type EventMeasurement, median, percentilesOf } from "../measurement.ts";

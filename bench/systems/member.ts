@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createWriteStream, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { askFourLetterWord } from "../../model-tests/support/four-letter-word.ts";
-import { until } from "../../model-tests/support/until.ts";
+import { askFourLetterWord } from "../../linearizability/cluster/four-letter-word.ts";
+import { until } from "../../linearizability/cluster/until.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { WireSession } from "../load/wire-session.ts";
 import type { ProbeAnswer, ProbeRequest, Stalls } from "../probe/server-probe.ts";

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../model-tests/support/ports.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
 import type { Stalls } from "../probe/server-probe.ts";
 import { Member } from "./member.ts";
 

@@ -1,5 +1,5 @@
 /** Settings for servers whose client port accepts both TLS and plain connections. */
-import { Authority } from "../../model-tests/support/certificates.ts";
+import { Authority } from "../../linearizability/cluster/certificates.ts";
 
 /** @param directory for the certificate */
 export function tlsSettings(directory: string): readonly string[] {

@@ -1,7 +1,7 @@
 /**
  * Apache ZooKeeper, from Debian's package or a release in ZOOKEEPER_HOME, with the heap size of its own start script.
  */
-import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "../../model-tests/support/installed.ts";
+import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "../../linearizability/cluster/installed.ts";
 import type { System } from "./system.ts";
 
 /** The default of ZK_SERVER_HEAP in zkServer.sh. */

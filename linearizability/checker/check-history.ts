@@ -2,7 +2,7 @@
  * Judges a history in memory with two independent algorithms: the witness (A) and the search (B). They share no code,
  * so that an error in one is revealed by the other.
  */
-import type { History } from "../histories/history.ts";
+import type { History } from "../history/history.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
 import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
 import type { ServerLog } from "./witness/server-log.ts";

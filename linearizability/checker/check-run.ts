@@ -3,11 +3,11 @@
  * evidence.
  */
 import { existsSync } from "node:fs";
-import type { RunManifest } from "../histories/format.ts";
-import type { History } from "../histories/history.ts";
-import { missingFiles } from "../histories/left-files.ts";
-import { readHistoryFile } from "../histories/read-history.ts";
-import { type RunFolder, serverPath } from "../histories/run-folder.ts";
+import type { RunManifest } from "../history/format.ts";
+import type { History } from "../history/history.ts";
+import { missingFiles } from "../history/left-files.ts";
+import { readHistoryFile } from "../history/read-history.ts";
+import { type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { doubtsOf, type Figures, figuresOf } from "./floors.ts";
 import { causesFirst } from "./headline.ts";

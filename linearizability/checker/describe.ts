@@ -1,7 +1,7 @@
 /** Descriptions of operations, used in violations, stories and pages. */
 
-import type { SubOperation } from "../histories/format.ts";
-import { MODES, OPS, Op, type Operations, Outcome } from "../histories/operations.ts";
+import type { SubOperation } from "../history/format.ts";
+import { MODES, OPS, Op, type Operations, Outcome } from "../history/operations.ts";
 
 const MAX_DATA = 24;
 

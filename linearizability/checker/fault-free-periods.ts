@@ -1,5 +1,5 @@
 /** Finds the periods without faults: rules with time limits apply only there. */
-import type { History } from "../histories/history.ts";
+import type { History } from "../history/history.ts";
 
 /** A period with a fault; times in µs. */
 export interface Band {

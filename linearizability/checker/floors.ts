@@ -2,9 +2,9 @@
  * Checks whether enough happened. A history in which hardly any operation succeeded, or in which a nemesis for leaders
  * caused no change of leader, proves nothing and does not count as passed.
  */
-import type { RunManifest } from "../histories/format.ts";
-import type { History } from "../histories/history.ts";
-import { Outcome } from "../histories/operations.ts";
+import type { RunManifest } from "../history/format.ts";
+import type { History } from "../history/history.ts";
+import { Outcome } from "../history/operations.ts";
 import { bandsOf } from "./fault-free-periods.ts";
 import type { Doubt } from "./violation.ts";
 

@@ -1,11 +1,11 @@
 /** Valid histories cause no violations in either algorithm, with logs or without. */
 import { expect, test } from "vitest";
-import type { Line } from "../histories/format.ts";
-import { historyOf } from "../histories/read-history.ts";
-import { LegalWorld, type WorldOptions } from "../proof/legal-world.ts";
-import { everything } from "../proof/mixes.ts";
-import { logOf } from "../proof/txns.ts";
+import type { Line } from "../history/format.ts";
+import { historyOf } from "../history/read-history.ts";
 import { checkHistory, type Verdict } from "./check-history.ts";
+import { LegalWorld, type WorldOptions } from "./self-test/legal-world.ts";
+import { everything } from "./self-test/mixes.ts";
+import { logOf } from "./self-test/txns.ts";
 import { serverLogOf } from "./witness/server-log.ts";
 import { checkByWitness } from "./witness/witness.ts";
 

@@ -2,9 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { isMisuse, runCommand } from "../../model-tests/support/command-line.ts";
+import { isMisuse, runCommand } from "../../src/cli/command-line.ts";
 import { OperatingError } from "../../src/common/errors.ts";
-import { newestRun, openRun, reportPath } from "../histories/run-folder.ts";
+import { newestRun, openRun, reportPath } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
 import { writeReport } from "../report/index.ts";
 import type { Result } from "./check-history.ts";

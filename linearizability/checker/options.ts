@@ -1,6 +1,6 @@
 /** The command line of `npm run check:linearizability`. */
 import { parseArgs } from "node:util";
-import { UsageError } from "../../model-tests/support/command-line.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 
 export interface CheckArguments {
   /** Run folders or history files; empty: the newest run. */

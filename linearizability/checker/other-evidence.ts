@@ -1,12 +1,12 @@
 /** Evidence in a run folder besides the history: traces of the servers, and problems that the run itself found. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { checkTraces } from "../../model-tests/trace/check.ts";
-import { readLines } from "../../model-tests/trace/read-lines.ts";
-import { RULES } from "../../model-tests/trace/violation.ts";
-import type { RunManifest } from "../histories/format.ts";
-import type { History } from "../histories/history.ts";
-import { serverPath } from "../histories/run-folder.ts";
+import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
+import { readLines } from "../../model-tests/conformance/traces/read-lines.ts";
+import { RULES } from "../../model-tests/conformance/traces/violation.ts";
+import type { RunManifest } from "../history/format.ts";
+import type { History } from "../history/history.ts";
+import { serverPath } from "../history/run-folder.ts";
 import type { Violation } from "./violation.ts";
 
 export interface TraceCheck {

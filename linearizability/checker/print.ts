@@ -2,7 +2,7 @@
  * Prints a judgement: one line per check with counts and times, then violations with their operations, then the
  * verdict.
  */
-import { isRead, isWrite, Op } from "../histories/operations.ts";
+import { isRead, isWrite, Op } from "../history/operations.ts";
 import type { Judgement } from "./check-run.ts";
 import { describeOp } from "./describe.ts";
 import type { SearchVerdict } from "./search/search.ts";

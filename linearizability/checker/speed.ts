@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { readHistoryFile } from "../histories/read-history.ts";
+import { readHistoryFile } from "../history/read-history.ts";
 import { checkBySearch } from "./search/search.ts";
 import { readServerLogs } from "./witness/server-log.ts";
 import { checkByWitness } from "./witness/witness.ts";

@@ -1,11 +1,11 @@
 /** An ensemble of real processes with a network in which faults can be injected. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { sleep, until } from "../../model-tests/support/until.ts";
 import { GrantedTime } from "./cpu-adjusted-clock.ts";
 import { Member, type SystemKind } from "./member.ts";
-import { Network } from "./network.ts";
+import { Network } from "./network/network.ts";
 import { launchOf, type Settings, zooCfg } from "./settings.ts";
+import { sleep, until } from "./until.ts";
 
 export type Role = "looking" | "following" | "leading" | "observing";
 

@@ -2,8 +2,8 @@
 import { createWriteStream, mkdirSync, type WriteStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa, type ResultPromise } from "execa";
-import { askFourLetterWord } from "../../model-tests/support/four-letter-word.ts";
-import type { ServerPorts } from "./network.ts";
+import { askFourLetterWord } from "./four-letter-word.ts";
+import type { ServerPorts } from "./network/network.ts";
 
 export type SystemKind = "zoetrope" | "zookeeper";
 

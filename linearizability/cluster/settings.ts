@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { apacheClassPath, apacheVersion } from "../../model-tests/support/installed.ts";
+import { apacheClassPath, apacheVersion } from "./installed.ts";
 import type { Launch, SystemKind } from "./member.ts";
-import type { Network, ServerPorts } from "./network.ts";
+import type { Network, ServerPorts } from "./network/network.ts";
 
 /** A short tick, so that failures are noticed soon. Session timeouts are 2 to 20 ticks. */
 export const TICK_MS = 500;

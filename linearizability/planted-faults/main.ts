@@ -6,10 +6,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { filesOnly, runCommand, UsageError } from "../../model-tests/support/command-line.ts";
+import { filesOnly, runCommand, UsageError } from "../../src/cli/command-line.ts";
 import { checkRun } from "../checker/check-run.ts";
-import { openRun } from "../histories/run-folder.ts";
-import { NEMESES, NONE } from "../nemesis/index.ts";
+import { openRun } from "../history/run-folder.ts";
+import { NEMESES, NONE } from "../nemeses/index.ts";
 import { explain } from "../report/explain.ts";
 import { run } from "../run/run.ts";
 import { planRun } from "../run/tiers.ts";

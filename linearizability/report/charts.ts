@@ -1,6 +1,6 @@
 /** Plots of throughput and latency over time, with faults in the background and leaders below. */
 import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
-import type { History } from "../histories/history.ts";
+import type { History } from "../history/history.ts";
 import { type Reign, reignsOf, type Series, seriesOf } from "./series.ts";
 import { clock, escaped, line, rect, step, text, whole } from "./svg.ts";
 

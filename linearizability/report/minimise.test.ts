@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
 import { describeOp } from "../checker/describe.ts";
-import type { Line } from "../histories/format.ts";
-import { historyOf } from "../histories/read-history.ts";
-import { LegalWorld } from "../proof/legal-world.ts";
-import { everything } from "../proof/mixes.ts";
+import { LegalWorld } from "../checker/self-test/legal-world.ts";
+import { everything } from "../checker/self-test/mixes.ts";
+import type { Line } from "../history/format.ts";
+import { historyOf } from "../history/read-history.ts";
 import { historyLines } from "./history-lines.ts";
 import { minimise } from "./minimise.ts";
 

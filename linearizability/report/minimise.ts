@@ -5,8 +5,8 @@
 import { checkHistory } from "../checker/check-history.ts";
 import type { Violation } from "../checker/violation.ts";
 import type { Timeline } from "../checker/witness/timeline.ts";
-import type { History } from "../histories/history.ts";
-import { isWrite, Op, type Operations, Outcome } from "../histories/operations.ts";
+import type { History } from "../history/history.ts";
+import { isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { partsOf, pathsOf, project } from "./project.ts";
 import { shrink } from "./shrink.ts";
 

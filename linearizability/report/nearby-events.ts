@@ -1,6 +1,6 @@
 /** Faults and changes of leader around a moment, with their distance from it. */
 import { bandsOf } from "../checker/fault-free-periods.ts";
-import type { History } from "../histories/history.ts";
+import type { History } from "../history/history.ts";
 
 /** In µs before and after. */
 const NEAR = 10_000_000;

@@ -1,7 +1,7 @@
 /** The report of a run as a self-contained HTML file, for valid runs and for violations. */
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
-import { OPS, Outcome } from "../histories/operations.ts";
+import { OPS, Outcome } from "../history/operations.ts";
 import { chartsOf, recoveryTable } from "./charts.ts";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";

@@ -2,8 +2,8 @@
  * Removes operations from a history as if they had never happened: later versions of the znodes they wrote are reduced,
  * and nodes they created are removed from lists. Values that cannot be adjusted (a parent's Stat) are omitted.
  */
-import type { History } from "../histories/history.ts";
-import { isWrite, Op, Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../histories/operations.ts";
+import type { History } from "../history/history.ts";
+import { isWrite, Op, Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../history/operations.ts";
 
 const CZXID_AT = STAT_FIELDS.indexOf("czxid");
 const MZXID_AT = STAT_FIELDS.indexOf("mzxid");

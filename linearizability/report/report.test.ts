@@ -6,11 +6,11 @@ import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
 import { checkRun, type Judgement } from "../checker/check-run.ts";
 import { figuresOf } from "../checker/floors.ts";
+import { play, type Twin } from "../checker/self-test/script.ts";
 import type { Violation } from "../checker/violation.ts";
-import type { RunManifest } from "../histories/format.ts";
-import { historyOf } from "../histories/read-history.ts";
-import { openRun } from "../histories/run-folder.ts";
-import { play, type Twin } from "../proof/script.ts";
+import type { RunManifest } from "../history/format.ts";
+import { historyOf } from "../history/read-history.ts";
+import { openRun } from "../history/run-folder.ts";
 import { writeReport } from "./index.ts";
 
 const MANIFEST: RunManifest = {

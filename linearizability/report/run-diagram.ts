@@ -1,7 +1,7 @@
 /** Data for the small diagram of a run: sessions, zxids, servers and watch events. */
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
-import { Outcome } from "../histories/operations.ts";
+import { Outcome } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.ts";
 import { moment } from "./svg.ts";

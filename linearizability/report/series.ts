@@ -1,6 +1,6 @@
 /** A run over time: number of answers by result, latency, and the leader. */
-import type { History } from "../histories/history.ts";
-import { Outcome } from "../histories/operations.ts";
+import type { History } from "../history/history.ts";
+import { Outcome } from "../history/operations.ts";
 
 const MAX_BUCKETS = 300;
 const SMALLEST_US = 250_000;

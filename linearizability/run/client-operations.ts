@@ -11,7 +11,7 @@ import type {
   StatRecord,
   SubOperation,
   SubResult,
-} from "../histories/format.ts";
+} from "../history/format.ts";
 
 export type Run = <T>(
   op: Operation["op"],

@@ -1,8 +1,8 @@
 /** After the faults: reads all nodes from every server after a sync, and checks that all servers have the same tree. */
 
-import { until } from "../../model-tests/support/until.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/member.ts";
+import { until } from "../cluster/until.ts";
 import { attempt, type Stage } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
 import type { Recorder } from "./recorder.ts";

@@ -1,7 +1,7 @@
 /** `npm run faults`: injects faults into ensembles of real processes and records what clients see. */
 import { writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { runCommand } from "../../model-tests/support/command-line.ts";
+import { runCommand } from "../../src/cli/command-line.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { list, parseOptions, USAGE } from "./options.ts";
 import { Progress } from "./progress.ts";

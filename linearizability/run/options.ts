@@ -1,10 +1,10 @@
 /** The command line of `npm run faults`. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { UsageError } from "../../model-tests/support/command-line.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 import type { SystemKind } from "../cluster/member.ts";
 import { isBuild } from "../cluster/settings.ts";
-import { EVERYTHING, NEMESES, NONE } from "../nemesis/index.ts";
+import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { isTier, planRun, type RunPlan, TIERS, type Tier, tierPlans } from "./tiers.ts";
 

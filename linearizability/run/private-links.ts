@@ -1,5 +1,5 @@
 /** Links for a single client, as workloads use them. */
-import type { ClientLinks } from "../cluster/network.ts";
+import type { ClientLinks } from "../cluster/network/network.ts";
 import type { PrivateLinks } from "../workloads/workload-context.ts";
 
 export function privateLinks(group: ClientLinks): PrivateLinks {

@@ -1,5 +1,5 @@
 /**
- * Writes the history of a run (histories/format.ts). Lines are written in the order in which events were observed. A
+ * Writes the history of a run (history/format.ts). Lines are written in the order in which events were observed. A
  * completion whose result is not available yet reserves its position.
  */
 import { createWriteStream, type WriteStream } from "node:fs";
@@ -10,7 +10,7 @@ import {
   type Line,
   type Phase,
   type ServerLine,
-} from "../histories/format.ts";
+} from "../history/format.ts";
 import { Tally } from "./tally.ts";
 
 /** A position in the history that is filled later in the same turn of the event loop. */

@@ -5,18 +5,12 @@ import { setTimeout as wait } from "node:timers/promises";
 import { Cluster } from "../cluster/cluster.ts";
 import { Random } from "../cluster/random.ts";
 import { type Settings, systemName, TICK_MS } from "../cluster/settings.ts";
-import {
-  HISTORY_FILE,
-  HISTORY_VERSION,
-  MANIFEST_FILE,
-  type RunManifest,
-  type ServerLine,
-} from "../histories/format.ts";
-import { recordLeftFiles } from "../histories/left-files.ts";
-import { everything } from "../nemesis/everything.ts";
-import { EVERYTHING, NEMESES } from "../nemesis/index.ts";
-import { Field, type Nemesis } from "../nemesis/nemesis.ts";
-import { attemptStrike, type Strike } from "../nemesis/strike.ts";
+import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, type RunManifest, type ServerLine } from "../history/format.ts";
+import { recordLeftFiles } from "../history/left-files.ts";
+import { everything } from "../nemeses/everything.ts";
+import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
+import { Field, type Nemesis } from "../nemeses/nemesis.ts";
+import { attemptStrike, type Strike } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { vanishing } from "../workloads/vanishing.ts";
 import { type PrivateLinks, Stage } from "../workloads/workload-context.ts";

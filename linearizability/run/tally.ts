@@ -1,5 +1,5 @@
 /** Counts during a run what its floors require. */
-import type { Floors, Line } from "../histories/format.ts";
+import type { Floors, Line } from "../history/format.ts";
 
 const BUCKET_US = 500_000;
 /** Throughput is averaged over this many buckets to smooth bursts. */

@@ -1,7 +1,7 @@
 /** The runs of each tier, and what each must reach to count as evidence. */
 import type { SystemKind } from "../cluster/member.ts";
-import type { Floors } from "../histories/format.ts";
-import { EVERYTHING, NEMESES } from "../nemesis/index.ts";
+import type { Floors } from "../history/format.ts";
+import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 
 export interface RunPlan {
   readonly seed: number;

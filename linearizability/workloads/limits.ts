@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "../cluster/random.ts";
-import type { AclRecord } from "../histories/format.ts";
+import type { AclRecord } from "../history/format.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, type PrivateLinks, prepare, type Stage, several, type Workload } from "./workload-context.ts";
 

@@ -5,16 +5,16 @@ import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
 import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-checks.ts";
 import { ZAB_CHECKS } from "../models/zab/zab-checks.ts";
+import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
+import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
+import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
+import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
 import { CLIENT_MUTANTS } from "../mutants/client-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 import type { Check, Mutant } from "./check.ts";
-import { ZAB_COUNTS } from "./zab-tla/zab-counts.ts";
-import { boundsText, createModel } from "./zab-tla/zab-model.ts";
-import { ZAB_MUTANTS } from "./zab-tla/zab-mutants.ts";
-import { SPECIFIED } from "./zab-tla/zab-rules.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
 const zabTla: Check[] = ZAB_COUNTS.map(({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {

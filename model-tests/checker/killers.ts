@@ -25,6 +25,8 @@ import {
   ZAB_STEP_INVARIANTS,
 } from "../../spec/invariants/zab.invariants.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
+import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
+import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { DEPOSED_SYNC } from "../mutants/client-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
@@ -33,8 +35,6 @@ import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
 import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 import type { Mutant } from "./check.ts";
-import { ZAB_INVARIANTS } from "./zab-tla/zab-invariants.ts";
-import { ZAB_MUTANTS } from "./zab-tla/zab-mutants.ts";
 
 export interface Family {
   readonly name: string;

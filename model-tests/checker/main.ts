@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { charts } from "../../spec/charts.ts";
-import { runCommand } from "../support/command-line.ts";
+import { runCommand } from "../../src/cli/command-line.ts";
 import { LiveCoverage, summed } from "./chart-coverage.ts";
 import type { Check, Mutant } from "./check.ts";
 import { CHECKS, MUTANTS } from "./checks.ts";

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { createModel, MAX_EPOCH } from "../models/zab-tla/zab-model.ts";
 import { type Batch, BatchReader, BatchWriter } from "./batch.ts";
 import { explore } from "./explorer.ts";
 import type { Model } from "./model.ts";
 import { Shard } from "./shard.ts";
-import { createModel, MAX_EPOCH } from "./zab-tla/zab-model.ts";
 
 const BOUNDS = { servers: 2, txns: 2, timeouts: 2, restarts: 0, epochs: MAX_EPOCH };
 

@@ -18,7 +18,7 @@ import { makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
 import type { Database } from "../../src/server/tree/database.ts";
 import { CONTAINER_OWNER, ttlOwner } from "../../src/server/tree/ephemeral-owner.ts";
 import type { Znode } from "../../src/server/tree/store/znode-records.ts";
-import { txnBodyOf } from "../support/model-txns.ts";
+import { txnBodyOf } from "../../src/testing/support/model-txns.ts";
 
 export const SESSIONS = [0x0100000000000001n, -0x7000000000000000n, 0x02ffffffffffffffn].map((id) => id as SessionId);
 

@@ -11,7 +11,7 @@ import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { EventType } from "../../src/common/protocol/watch-events.ts";
 import { type ApplyResult, Database } from "../../src/server/tree/database.ts";
 import { WatchTable } from "../../src/server/tree/watches/watch-table.ts";
-import { codeOf } from "../support/model-txns.ts";
+import { codeOf } from "../../src/testing/support/model-txns.ts";
 import { digestByDefinition, digestOf, dumpDatabase, dumpModel, perform, performAll, steps } from "./tree-world.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.

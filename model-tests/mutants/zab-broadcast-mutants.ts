@@ -13,9 +13,9 @@ import {
   LearnerBroadcast,
   type LearnerBroadcastOptions,
 } from "../../src/server/replication/learner/learner-broadcast.ts";
-import { LearnerLink } from "../models/zab/model-links.ts";
-import { ModelState } from "../models/zab/model-state.ts";
-import type { DownPacket } from "../models/zab/values.ts";
+import { LearnerLink } from "../models/zab/server/model-links.ts";
+import { ModelState } from "../models/zab/server/model-state.ts";
+import type { DownPacket } from "../models/zab/server/values.ts";
 import { withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutants.ts";
 

@@ -7,7 +7,7 @@ import { ZAB_LIVENESS } from "../../spec/invariants/zab.invariants.ts";
 import type { Mutant } from "../checker/check.ts";
 import type { ZabProperties } from "../models/zab/abstract.ts";
 import type { ZabBounds } from "../models/zab/layout.ts";
-import { PRODUCTION, type ZabParts } from "../models/zab/parts.ts";
+import { PRODUCTION, type ZabParts } from "../models/zab/server/parts.ts";
 import { ONE_CRASH } from "../models/zab/zab-checks.ts";
 import { ALL_PROPERTIES, boundsText, zabModel } from "../models/zab/zab-model.ts";
 import { BROADCAST_MUTANTS } from "./zab-broadcast-mutants.ts";

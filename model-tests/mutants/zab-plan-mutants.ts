@@ -5,7 +5,7 @@ import { lastZxid } from "../../spec/invariants/zab-view.ts";
 import { ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 import { HistorySender, type HistorySenderOptions } from "../../src/server/replication/leader/history-sender.ts";
 import type { Mutant } from "../checker/check.ts";
-import { ModelDisk } from "../models/zab/model-disk.ts";
+import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { MC10, syncTable, type TableParts, tableBoundsText } from "../models/zab/sync-table.ts";
 
 type Wrong = (reported: Zxid, committed: readonly Zxid[], lastProcessed: Zxid) => SyncPlan | null;

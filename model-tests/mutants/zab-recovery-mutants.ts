@@ -3,10 +3,10 @@
 import { type History, lastZxid } from "../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_EPOCH, type Zxid } from "../../spec/vocabulary.ts";
 import { Peer } from "../../src/server/replication/peer.ts";
-import { ModelDisk, type Recovered } from "../models/zab/model-disk.ts";
-import { ModelLog } from "../models/zab/model-log.ts";
-import type { ModelState } from "../models/zab/model-state.ts";
-import { txnsOf } from "../models/zab/values.ts";
+import { ModelDisk, type Recovered } from "../models/zab/server/model-disk.ts";
+import { ModelLog } from "../models/zab/server/model-log.ts";
+import type { ModelState } from "../models/zab/server/model-state.ts";
+import { txnsOf } from "../models/zab/server/values.ts";
 import type { ZabMutant } from "./zab-mutants.ts";
 
 /** M08: does not wait for the last writes of a role. */

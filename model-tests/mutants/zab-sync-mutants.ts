@@ -6,10 +6,10 @@ import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { LearnerHistory, type LearnerHistoryOptions } from "../../src/server/replication/learner/learner-history.ts";
 import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
-import type { Recovered } from "../models/zab/model-disk.ts";
-import { LearnerLink } from "../models/zab/model-links.ts";
-import { ModelState } from "../models/zab/model-state.ts";
-import { type DownPacket, entryOf } from "../models/zab/values.ts";
+import type { Recovered } from "../models/zab/server/model-disk.ts";
+import { LearnerLink } from "../models/zab/server/model-links.ts";
+import { ModelState } from "../models/zab/server/model-state.ts";
+import { type DownPacket, entryOf } from "../models/zab/server/values.ts";
 import { type ChartNode, changed, inSync } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutants.ts";
 

@@ -6,8 +6,8 @@
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import type { Fault } from "./faults.ts";
-import { handOverOften } from "./hand-overs.ts";
 import { intrude } from "./invalid-messages.ts";
+import { handOverOften } from "./leadership-transfers.ts";
 import { LOW_LIMIT, writeNearLimits } from "./limits.ts";
 import { keepPipelines } from "./pipelines.ts";
 import { READ_ONLY_MODE, readEverywhere } from "./read-only-clients.ts";

@@ -1,6 +1,6 @@
 /** Sends invalid messages to the ports between servers. */
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { nonsense } from "../support/invalid-messages.ts";
+import { nonsense } from "../../src/testing/support/invalid-messages.ts";
 import type { World } from "./world.ts";
 
 const HOST = "stranger";

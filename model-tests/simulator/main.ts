@@ -5,10 +5,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { runCommand } from "../support/command-line.ts";
-import { checkTraces, type TraceSource } from "../trace/check.ts";
-import { TraceRecorder } from "../trace/recorder.ts";
-import { formatViolation } from "../trace/violation.ts";
+import { runCommand } from "../../src/cli/command-line.ts";
+import { checkTraces, type TraceSource } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
+import { formatViolation } from "../conformance/traces/violation.ts";
 import { chaos } from "./chaos.ts";
 
 const USAGE = `npm run simulate -- [options]

@@ -8,9 +8,9 @@ import { ObserverMaster } from "../../src/server/replication/observer/observer-m
 import { Openings } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+import { connectRequest, frame, request } from "../../src/testing/support/standalone-server.ts";
 import { framesOf } from "../models/sessions/server-part.ts";
-import * as op from "../support/raw-requests.ts";
-import { connectRequest, frame, request } from "../support/standalone-server.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);

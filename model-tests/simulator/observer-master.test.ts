@@ -1,8 +1,8 @@
 /** Observers that learn from followers instead of the leader (`observerMasterPort`). */
 import { expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../trace/check.ts";
-import { TraceRecorder } from "../trace/recorder.ts";
+import { checkTraces } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { chaos } from "./chaos.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 import { World, type WorldOptions } from "./world.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../trace/check.ts";
-import { TraceRecorder } from "../trace/recorder.ts";
+import { checkTraces } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { World } from "./world.ts";
 
 const serving = (world: World, servers: readonly SimServer[], withinMs = 30_000) =>

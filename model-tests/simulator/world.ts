@@ -14,7 +14,7 @@ import { randomFrom, VirtualClock } from "../../src/testing/host/clock.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimNetwork } from "../../src/testing/host/network.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
-import { poisonedMemory } from "./poisoned-memory.ts";
+import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 
 export interface WorldOptions {
   readonly seed: number;
@@ -31,7 +31,7 @@ export interface WorldOptions {
   readonly network?: { readonly minDelayMs: number; readonly maxDelayMs: number; readonly torn?: boolean };
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
   readonly observed?: (server: SimServer, input: Input, effects: readonly Effect[]) => void;
-  /** Receives the lines of every server's trace (model-tests/trace). */
+  /** Receives the lines of every server's trace (model-tests/conformance/traces). */
   readonly traced?: (server: number, line: string) => void;
 }
 

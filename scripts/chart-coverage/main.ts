@@ -1,7 +1,7 @@
 /** `npm run coverage:charts`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { noArguments, runCommand } from "../../model-tests/support/command-line.ts";
+import { noArguments, runCommand } from "../../src/cli/command-line.ts";
 import { COVERAGE_SOURCES, type CoverageData } from "../diagrams/coverage.ts";
 import { COVERAGE_FILE } from "../diagrams/files.ts";
 import { measure } from "./measure.ts";

@@ -2,9 +2,9 @@
  * Measures which transitions of the charts are taken, and by what:
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn disks, from their
  *   traces;
- * - path: generated tests, replayed on real objects (model-tests/paths);
+ * - path: generated tests, replayed on real objects (model-tests/conformance/paths);
  * - model: the model checker, within small bounds (the same counts as `npm run check:model -- NAME --coverage FILE`);
- * - walk: random walks of the charts alone (model-tests/parity), with payloads that did not occur in a run.
+ * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did not occur in a run.
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
@@ -12,15 +12,15 @@ import { checkNamed } from "../../model-tests/checker/checks.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../model-tests/checker/model.ts";
 import { group } from "../../model-tests/checker/report.ts";
-import { chartSamples } from "../../model-tests/parity/samples.ts";
-import { RUNS, STEPS, walks } from "../../model-tests/parity/walk.ts";
-import { CHARTS_UNDER_TEST } from "../../model-tests/paths/charts-under-test.ts";
-import { cover } from "../../model-tests/paths/cover.ts";
+import { chartSamples } from "../../model-tests/conformance/parity/samples.ts";
+import { RUNS, STEPS, walks } from "../../model-tests/conformance/parity/walk.ts";
+import { CHARTS_UNDER_TEST } from "../../model-tests/conformance/paths/charts-under-test.ts";
+import { cover } from "../../model-tests/conformance/paths/cover.ts";
+import { ReplayCoverage } from "../../model-tests/conformance/traces/chart-replay.ts";
+import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
+import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
+import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
 import { chaos } from "../../model-tests/simulator/chaos.ts";
-import { ReplayCoverage } from "../../model-tests/trace/chart-replay.ts";
-import { checkTraces } from "../../model-tests/trace/check.ts";
-import { TraceRecorder } from "../../model-tests/trace/recorder.ts";
-import { formatViolation } from "../../model-tests/trace/violation.ts";
 import { charts } from "../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../diagrams/coverage.ts";

@@ -1,8 +1,8 @@
 /** `npm run check`: everything that is too slow for `npm test`, with fixed seeds. */
 import { parseArgs } from "node:util";
 import { execa } from "execa";
-import { inCheckout } from "../../model-tests/support/checkout.ts";
-import { runCommand, UsageError } from "../../model-tests/support/command-line.ts";
+import { runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const SIMULATE = "node build/model-tests/simulator/main.js";
 const WORLDS = ["resized", "limits", "strangers", "pipelines", "hand-overs", "read-only", "observers"];
@@ -14,14 +14,14 @@ const CHECKS: Readonly<Record<string, string>> = {
   lint: "npm run lint",
   models: "node build/model-tests/checker/main.js",
   mutants: "node build/model-tests/checker/main.js --mutants",
-  paths: "node build/model-tests/paths/main.js",
+  paths: "node build/model-tests/conformance/paths/main.js",
   simulator: [`${SIMULATE} --seeds 24`, ...WORLDS.map((world) => `${SIMULATE} --seeds 6 --${world}`)].join(" && "),
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
-  oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/proof/oracle`,
-  kills: `LEADER_KILLS=5 ${TEST} model-tests/ensembles/failover`,
-  differential: `DIFFERENTIAL_SCRIPTS=300 ${TEST} model-tests/differential/random`,
-  parity: `PARITY_RUNS=100 ${TEST} model-tests/parity`,
-  replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/replay/replay`,
+  oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
+  kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,
+  differential: `DIFFERENTIAL_SCRIPTS=300 ${TEST} test/differential/random`,
+  parity: `PARITY_RUNS=100 ${TEST} model-tests/conformance/parity`,
+  replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/conformance/replay/replay`,
 };
 
 const USAGE = `npm run check -- [NAME…]

@@ -5,7 +5,7 @@
 
 /**
  * run: in a simulated ensemble of production servers, from its trace. path: in a generated test of a real object
- * (model-tests/paths). model: by the model checker. walk: in a random walk of the chart alone.
+ * (model-tests/conformance/paths). model: by the model checker. walk: in a random walk of the chart alone.
  */
 export const COVERAGE_SOURCES = ["run", "path", "model", "walk"] as const;
 export type CoverageSource = (typeof COVERAGE_SOURCES)[number];

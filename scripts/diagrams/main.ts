@@ -1,7 +1,7 @@
 /** `npm run diagrams`: draws every chart of spec/charts.ts into docs/charts. */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { filesOnly, runCommand } from "../../model-tests/support/command-line.ts";
+import { filesOnly, runCommand } from "../../src/cli/command-line.ts";
 import { COVERAGE_FILE, drawnFiles } from "./files.ts";
 
 const USAGE = `npm run diagrams [-- DIR]

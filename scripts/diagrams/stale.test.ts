@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { fixtures } from "../../model-tests/parity/fixtures.ts";
+import { fixtures } from "../../model-tests/conformance/parity/fixtures.ts";
 import { charts } from "../../spec/charts.ts";
 import { NO_COVERAGE } from "./coverage.ts";
 import { drawMachine, MAX_WIDTH, type Picture } from "./draw.ts";

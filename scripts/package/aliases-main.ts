@@ -1,6 +1,6 @@
 /** `npm run package:aliases`: writes the packages that replace other clients. */
 import { join, resolve } from "node:path";
-import { filesOnly, runCommand, UsageError } from "../../model-tests/support/command-line.ts";
+import { filesOnly, runCommand, UsageError } from "../../src/cli/command-line.ts";
 import { writeAliases } from "./aliases.ts";
 
 const USAGE = `npm run package:aliases -- DIRECTORY

@@ -1,6 +1,6 @@
 /** `npm run package:client`: writes the package that holds the client alone. */
 import { join, resolve } from "node:path";
-import { filesOnly, runCommand, UsageError } from "../../model-tests/support/command-line.ts";
+import { filesOnly, runCommand, UsageError } from "../../src/cli/command-line.ts";
 import { writeClientPackage } from "./client.ts";
 
 const USAGE = `npm run package:client -- DIRECTORY

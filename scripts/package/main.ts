@@ -3,7 +3,7 @@
  * time.
  */
 import { join } from "node:path";
-import { noArguments, runCommand } from "../../model-tests/support/command-line.ts";
+import { noArguments, runCommand } from "../../src/cli/command-line.ts";
 import { buildPackage } from "./build.ts";
 
 const USAGE = `npm run prepack

@@ -1,7 +1,7 @@
 /** `npm run lab`: builds the pages and prints the location of the one with the ensemble. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { noArguments, runCommand } from "../../model-tests/support/command-line.ts";
+import { noArguments, runCommand } from "../../src/cli/command-line.ts";
 import { ROOT, writePages } from "./build.ts";
 
 const USAGE = `npm run lab

@@ -1,5 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Acl } from "../../spec/vocabulary.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { OpCode, Xid } from "../common/protocol/opcodes.ts";
+import { SetWatches, SetWatches2, Stat } from "../common/protocol/records.ts";
+import { EventType } from "../common/protocol/watch-events.ts";
 import {
   connected,
   data,
@@ -8,12 +13,7 @@ import {
   type ScriptedWorld,
   SESSION,
   STAT,
-} from "../../model-tests/support/scripted-client-world.ts";
-import type { Acl } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { OpCode, Xid } from "../common/protocol/opcodes.ts";
-import { SetWatches, SetWatches2, Stat } from "../common/protocol/records.ts";
-import { EventType } from "../common/protocol/watch-events.ts";
+} from "../testing/support/scripted-client-world.ts";
 import type { ReplyInfo, RequestInfo } from "./observer.ts";
 import type { WatchedEvent } from "./watches.ts";
 

@@ -1,6 +1,7 @@
 /** Many or long identities and ACL entries. */
 
-import { similarText } from "../../../model-tests/support/colliding-names.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { similarText } from "../../../src/testing/support/colliding-names.ts";
 import {
   auth,
   create,
@@ -11,8 +12,7 @@ import {
   setAcl,
   setData,
   sync,
-} from "../../../model-tests/support/raw-requests.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+} from "../../../src/testing/support/raw-requests.ts";
 import type { CostlyClient } from "../costly-client.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 

@@ -1,10 +1,10 @@
 /** Connections of clients and peers that send or read too little. */
 import { connect } from "node:net";
-import { bytesOf, create, setData } from "../../../model-tests/support/raw-requests.ts";
-import { sleep } from "../../../model-tests/support/until.ts";
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { writeInitialMessage, writeNotification } from "../../../src/common/protocol/quorum/notification.ts";
 import { PacketType, writeQuorumPacket } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { bytesOf, create, setData } from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 /** A new server introduces itself on the election port. A member would take its connection back at once. */

@@ -1,5 +1,5 @@
 /** One kind of costly requests, and what several kinds need. */
-import { create, multi } from "../../../model-tests/support/raw-requests.ts";
+import { create, multi } from "../../../src/testing/support/raw-requests.ts";
 import type { CostlyClient } from "../costly-client.ts";
 
 export interface Place {

@@ -1,7 +1,7 @@
 /** Monitoring jobs that ask a server with much to list, and the server's own clean-up. */
 import { connect } from "node:net";
-import { create, createTtl, exists, remove, setWatches } from "../../../model-tests/support/raw-requests.ts";
-import { sleep } from "../../../model-tests/support/until.ts";
+import { sleep } from "../../../linearizability/cluster/until.ts";
+import { create, createTtl, exists, remove, setWatches } from "../../../src/testing/support/raw-requests.ts";
 import type { CostlyClient } from "../costly-client.ts";
 import { ALMOST_MIB, type Cost, EPHEMERAL, type Place, range } from "./cost.ts";
 

@@ -1,4 +1,7 @@
 /** Reads with long answers, or long searches. */
+
+import { sleep } from "../../../linearizability/cluster/until.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import {
   closeSession,
   create,
@@ -8,9 +11,7 @@ import {
   multi,
   plain,
   type RawRequest,
-} from "../../../model-tests/support/raw-requests.ts";
-import { sleep } from "../../../model-tests/support/until.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+} from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const READS: readonly Cost[] = [

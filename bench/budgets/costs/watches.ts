@@ -1,8 +1,8 @@
 /** Many or long watches, and their events. */
 
-import { similarText } from "../../../model-tests/support/colliding-names.ts";
-import { addWatch, create, exists, multi, setData, setWatches } from "../../../model-tests/support/raw-requests.ts";
 import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
+import { similarText } from "../../../src/testing/support/colliding-names.ts";
+import { addWatch, create, exists, multi, setData, setWatches } from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 export const WATCHES: readonly Cost[] = [

@@ -1,9 +1,9 @@
 /** Writes that change or search very much. */
 
-import { collidingNames } from "../../../model-tests/support/colliding-names.ts";
-import { addWatch, check, create, multi, remove, setData } from "../../../model-tests/support/raw-requests.ts";
-import { sleep } from "../../../model-tests/support/until.ts";
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { collidingNames } from "../../../src/testing/support/colliding-names.ts";
+import { addWatch, check, create, multi, remove, setData } from "../../../src/testing/support/raw-requests.ts";
 import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const WRITES: readonly Cost[] = [

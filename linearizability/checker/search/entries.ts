@@ -7,8 +7,8 @@
  *   their own session,
  *   not to real time in other sessions (ordered sequential consistency, which is what ZooKeeper guarantees).
  */
-import type { History } from "../../histories/history.ts";
-import { isRead, isWrite, MODES, Op, type Operations, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isRead, isWrite, MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type Bound, bind, UNBOUND } from "./dependencies.ts";
 import type { Partition } from "./partitions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";

@@ -3,7 +3,7 @@
  * search decides to leave out a lost write, enough others must remain for these versions. Otherwise the missing version
  * would be noticed only thousands of operations later, after trying all orders in between.
  */
-import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../histories/operations.ts";
+import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { lastingIn } from "./seen-versions.ts";
 import type { Entry } from "./wgl.ts";
 import type { Step } from "./znode-model.ts";

@@ -7,9 +7,9 @@
  * Lists of children could join whole trees. If a partition would become too large, a list is instead split into
  * statements for each child's partition: the child exists, or it does not.
  */
-import type { SubOperation } from "../../histories/format.ts";
-import type { History } from "../../histories/history.ts";
-import { MODES, Op, type Operations, Outcome } from "../../histories/operations.ts";
+import type { SubOperation } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
 
 export interface Partition {
   /** The shortest of its paths. */

@@ -3,12 +3,12 @@
  * invalid histories.
  */
 import { expect, test } from "vitest";
-import type { Line } from "../../histories/format.ts";
-import { historyOf } from "../../histories/read-history.ts";
-import { LegalWorld } from "../../proof/legal-world.ts";
-import { everything } from "../../proof/mixes.ts";
-import { create } from "../../proof/requests.ts";
-import { Stage } from "../../proof/simulated-ensemble.ts";
+import type { Line } from "../../history/format.ts";
+import { historyOf } from "../../history/read-history.ts";
+import { LegalWorld } from "../self-test/legal-world.ts";
+import { everything } from "../self-test/mixes.ts";
+import { create } from "../self-test/requests.ts";
+import { Stage } from "../self-test/simulated-ensemble.ts";
 import { checkBySearch } from "./search.ts";
 import { type Entry, Search } from "./wgl.ts";
 

@@ -3,7 +3,7 @@
  * partition, in turns with growing budgets, so that one difficult partition does not delay the others. As an
  * independent second opinion, it uses no zxids and shares no code with the witness.
  */
-import type { History } from "../../histories/history.ts";
+import type { History } from "../../history/history.ts";
 import { describeOp } from "../describe.ts";
 import type { Doubt, Violation } from "../violation.ts";
 import { type Problem, problemOf, syncsBefore } from "./entries.ts";

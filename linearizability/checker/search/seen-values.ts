@@ -1,5 +1,5 @@
 /** Finds unanswered writes that certainly took effect, because their unique value was read. */
-import { MODES, Op, type Operations, Outcome } from "../../histories/operations.ts";
+import { MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { isSequential } from "./partitions.ts";
 
 /**

@@ -3,8 +3,8 @@
  * deleted has each version once, so all operations that saw a version must be ordered before the next update. Without
  * this rule, the search would notice a premature update only much later, after trying all orders in between.
  */
-import type { SubOperation } from "../../histories/format.ts";
-import { isRead, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../histories/operations.ts";
+import type { SubOperation } from "../../history/format.ts";
+import { isRead, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { isEphemeral, isSequential } from "./partitions.ts";
 import type { Step } from "./znode-model.ts";
 

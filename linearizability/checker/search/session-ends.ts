@@ -1,6 +1,6 @@
 /** When sessions end, as far as clients can know. Their ephemeral nodes are then deleted without a request. */
-import type { History } from "../../histories/history.ts";
-import { isWrite, Op, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Op, Outcome } from "../../history/operations.ts";
 
 export interface SessionEnd {
   /** The client's closeSession; -1 if the session would expire. */

@@ -3,8 +3,8 @@
  * counter for sequential children. Registers, sets, queues and locks can all be expressed with it. It was written from
  * the programmer's guide and shares no code with the witness and its reference tree.
  */
-import type { SubOperation } from "../../histories/format.ts";
-import { isWrite, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../histories/operations.ts";
+import type { SubOperation } from "../../history/format.ts";
+import { isWrite, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import type { Problem } from "./entries.ts";
 import { LostVersions } from "./lost-versions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";

@@ -7,8 +7,8 @@
  * Nothing is guessed: what cannot be known is marked as uncertain (fog.ts).
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { History } from "../../histories/history.ts";
-import { isWrite, Op, Outcome, STAT_WIDTH } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";

@@ -5,8 +5,8 @@
  */
 import { type Change, type ModelNode, parentOf, type Stamp, type ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { History } from "../../histories/history.ts";
-import { Op, Outcome, STAT_WIDTH } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
 import { quote } from "../describe.ts";
 import { type Effect, effectsOf } from "./effects.ts";
 import { Fate, type Timeline } from "./timeline.ts";

@@ -7,7 +7,7 @@ import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
 import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../../src/server/tree/database.ts";
-import type { History } from "../../histories/history.ts";
+import type { History } from "../../history/history.ts";
 import type { Findings } from "../violation.ts";
 import type { MergedLog } from "./merged-log.ts";
 

@@ -1,6 +1,6 @@
 /** The changes of each znode by a write, derived from its request and answer. Used in black-box mode. */
-import type { SubOperation } from "../../histories/format.ts";
-import { MODES, Op, type Operations, Outcome, STAT_WIDTH } from "../../histories/operations.ts";
+import type { SubOperation } from "../../history/format.ts";
+import { MODES, Op, type Operations, Outcome, STAT_WIDTH } from "../../history/operations.ts";
 
 export interface Effect {
   readonly op: number;

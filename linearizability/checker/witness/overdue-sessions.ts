@@ -4,9 +4,9 @@
  * attempt to reconnect, so the time counts from the client's last attempt.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import type { Connection } from "../../histories/format.ts";
-import type { History, Noted } from "../../histories/history.ts";
-import { Op, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../histories/operations.ts";
+import type { Connection } from "../../history/format.ts";
+import type { History, Noted } from "../../history/history.ts";
+import { Op, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import { outagesOf, Quiet } from "../fault-free-periods.ts";
 import type { Findings } from "../violation.ts";

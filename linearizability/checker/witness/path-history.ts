@@ -1,8 +1,8 @@
 /** The history of one znode in the order of zxids, used to explain violations. */
 import type { SubWrite, Write } from "../../../spec/models/znode-tree.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import type { History } from "../../histories/history.ts";
-import { Op, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { Op, Outcome } from "../../history/operations.ts";
 import { requestOf, writeOf } from "./requests.ts";
 import type { Timeline } from "./timeline.ts";
 

@@ -4,8 +4,8 @@
  * acknowledged, or read by any client, before the sync was sent.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { History } from "../../histories/history.ts";
-import { isRead, Op, type Operations, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { lowerBound } from "./merged-log.ts";

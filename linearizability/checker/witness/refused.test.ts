@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { makeZxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { historyOf } from "../../histories/read-history.ts";
-import { type Asked, create } from "../../proof/requests.ts";
-import { Stage } from "../../proof/simulated-ensemble.ts";
-import { logOf } from "../../proof/txns.ts";
+import { historyOf } from "../../history/read-history.ts";
+import { type Asked, create } from "../self-test/requests.ts";
+import { Stage } from "../self-test/simulated-ensemble.ts";
+import { logOf } from "../self-test/txns.ts";
 import { serverLogOf } from "./server-log.ts";
 import { checkByWitness } from "./witness.ts";
 

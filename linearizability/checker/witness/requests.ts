@@ -3,8 +3,8 @@ import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tre
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SubTxn, Txn, TxnBody } from "../../../src/common/protocol/txn.ts";
-import type { CreateMode as ModeName, SubOperation } from "../../histories/format.ts";
-import { MODES, Op, type Operations } from "../../histories/operations.ts";
+import type { CreateMode as ModeName, SubOperation } from "../../history/format.ts";
+import { MODES, Op, type Operations } from "../../history/operations.ts";
 
 const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 

@@ -4,8 +4,8 @@
  * prefix took effect.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { History } from "../../histories/history.ts";
-import { isWrite, Op, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import { clientOf } from "./real-time.ts";

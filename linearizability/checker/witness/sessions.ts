@@ -5,8 +5,8 @@
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import type { History } from "../../histories/history.ts";
-import { isWrite, Outcome } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import { Quiet } from "../fault-free-periods.ts";
 import type { Findings, Property } from "../violation.ts";

@@ -1,6 +1,6 @@
 /** One watch of a client, and the next event that it must receive. */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { WatchEvent } from "../../histories/format.ts";
+import type { WatchEvent } from "../../history/format.ts";
 import type { WatchedChange } from "./watched-changes.ts";
 
 /** `exist`: set on a node that did not exist. */

@@ -1,7 +1,7 @@
 /** Collects the changes of all watched paths during the replay. */
 import type { Change } from "../../../spec/models/znode-tree.ts";
-import type { History } from "../../histories/history.ts";
-import { Op } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { Op } from "../../history/operations.ts";
 import type { Timeline } from "./timeline.ts";
 import type { Fog } from "./uncertain-state.ts";
 

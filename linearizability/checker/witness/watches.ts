@@ -4,9 +4,9 @@
  * reported before anything newer; only an exists watch may miss a node that was created and deleted in the meantime.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Connection, WatchEvent } from "../../histories/format.ts";
-import type { History, Noted } from "../../histories/history.ts";
-import { Op, Outcome } from "../../histories/operations.ts";
+import type { Connection, WatchEvent } from "../../history/format.ts";
+import type { History, Noted } from "../../history/history.ts";
+import { Op, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import type { Timeline } from "./timeline.ts";

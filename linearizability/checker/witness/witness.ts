@@ -2,8 +2,8 @@
  * Algorithm A: uses the zxids in the replies as proof. It sorts everything by zxid and replays it, in O(n log n) for a
  * whole history with all znodes. Rules 1 to 10 of docs/evidence/history-checker.md are in a file each.
  */
-import type { History } from "../../histories/history.ts";
-import { isRead } from "../../histories/operations.ts";
+import type { History } from "../../history/history.ts";
+import { isRead } from "../../history/operations.ts";
 import { type Doubt, Findings, type Violation } from "../violation.ts";
 import { resolveByTraces } from "./black-box.ts";
 import { checkDigests } from "./digests.ts";

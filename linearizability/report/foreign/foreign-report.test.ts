@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { checkForeign, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import type { Foreign } from "../../checker/options.ts";
-import { Random } from "../../proof/random.ts";
+import { Random } from "../../checker/self-test/random.ts";
 import { writeForeignReport } from "./index.ts";
 import { smallestOf } from "./smallest.ts";
 

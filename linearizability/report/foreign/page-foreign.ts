@@ -3,7 +3,7 @@ import type { BrokenKey, ForeignVerdict } from "../../checker/foreign/check-fore
 import { describeAnswer, describeForeign, describeRequest, nameOf } from "../../checker/foreign/describe.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import type { Foreign } from "../../checker/options.ts";
-import { Outcome } from "../../histories/operations.ts";
+import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf, window } from "../lanes.ts";
 import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "../page-parts.ts";
 import type { Drawing } from "../small-diagram.ts";

@@ -15,7 +15,7 @@ import { ElectionRole } from "../../../src/server/replication/election/election-
 import { ChartMachine, type ChartState, type TimerFired } from "../../checker/chart-machine.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import { LocalMachine } from "../../checker/memo.ts";
-import { StoredCharts } from "../zab/chart-slot.ts";
+import { StoredCharts } from "../zab/server/chart-slot.ts";
 
 /** The last message from one server to another. */
 export interface Message {

@@ -6,8 +6,8 @@ import { CreateFlags, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { Prepare } from "../../../src/server/requests/write/prepare.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
-import * as op from "../../support/raw-requests.ts";
-import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
+import * as op from "../../../src/testing/support/raw-requests.ts";
+import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import { FIRST_SESSION, type ReplayRules, SECOND_SESSION } from "./replay-rules.ts";
 
 interface ScriptedRequest {

@@ -5,7 +5,7 @@ import { Request } from "../../../src/client/connection/request.ts";
 import type { ClientSocketId } from "../../../src/client/io.ts";
 import type { WatchKind } from "../../../src/client/watches.ts";
 import { assert } from "../../../src/common/assert.ts";
-import * as raw from "../../support/raw-requests.ts";
+import * as raw from "../../../src/testing/support/raw-requests.ts";
 import type { Core } from "./replayed-part.ts";
 import { framesOf } from "./server-part.ts";
 

@@ -7,7 +7,7 @@ import type { ServingConfig } from "../../../src/server/requests/serving-config.
 import { Prepare } from "../../../src/server/requests/write/prepare.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
-import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
+import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 import { chained, type PlainRequest, sessionOf } from "./server-part.ts";
 

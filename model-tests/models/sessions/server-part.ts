@@ -15,7 +15,7 @@ import type { Upstream, WriteRequest } from "../../../src/server/requests/upstre
 import type { ApplyResult } from "../../../src/server/tree/apply-result.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 import { repeatable } from "../../../src/testing/host/cryptography.ts";
-import { CONFIG, FakeTime } from "../../support/standalone-server.ts";
+import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 
 export const FIRST_EPOCH = 1;

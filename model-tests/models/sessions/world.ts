@@ -9,8 +9,8 @@ import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
 import { encodeTxn, makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
+import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import { hashOf } from "../../checker/fingerprint.ts";
-import { OPEN } from "../../support/raw-requests.ts";
 import { databases } from "../replay/replay-rules.ts";
 import {
   ClientCore,

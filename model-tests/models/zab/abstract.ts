@@ -11,7 +11,7 @@ import { assert } from "../../../src/common/assert.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import { PairMemo } from "../../checker/memo.ts";
 import type { Properties, Words } from "../../checker/model.ts";
-import { quorumsIn } from "./lists.ts";
+import { quorumsIn } from "./server/configurations.ts";
 
 export const UNKNOWN = -1;
 

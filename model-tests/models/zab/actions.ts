@@ -18,8 +18,8 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "./layout.ts";
-import { SLOTS, type Slot } from "./outputs.ts";
 import type { QuietTakes } from "./partial-order-reduction.ts";
+import { SLOTS, type Slot } from "./server/outputs.ts";
 import type { LearnerEvents, ServerInfo, ZabWorld } from "./world.ts";
 
 export class ZabActions implements ElectionSteps {

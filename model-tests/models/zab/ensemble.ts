@@ -9,10 +9,10 @@ import type { Elections } from "./elections.ts";
 import { ghostWith } from "./ghost.ts";
 import { budgetOf, type ZabBounds, ZabLayout } from "./layout.ts";
 import { NO_LINKS } from "./links.ts";
-import { changeTo } from "./lists.ts";
-import { diskWith, WIPED_DISK } from "./model-disk.ts";
 import { QuietTakes } from "./partial-order-reduction.ts";
-import type { ZabParts } from "./parts.ts";
+import { changeTo } from "./server/configurations.ts";
+import { diskWith, WIPED_DISK } from "./server/model-disk.ts";
+import type { ZabParts } from "./server/parts.ts";
 import { broughtUp } from "./serving-start-state.ts";
 import { ZabWorld } from "./world.ts";
 

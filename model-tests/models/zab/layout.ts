@@ -3,7 +3,7 @@
  * faults.
  */
 
-import { changeTo } from "./lists.ts";
+import { changeTo } from "./server/configurations.ts";
 
 export interface ZabBounds {
   readonly servers: number;

@@ -7,8 +7,8 @@
  */
 
 import { LocalMachine } from "../../checker/memo.ts";
-import type { Slot } from "./outputs.ts";
-import type { DownPacket, UpPacket } from "./values.ts";
+import type { Slot } from "./server/outputs.ts";
+import type { DownPacket, UpPacket } from "./server/values.ts";
 
 export interface Link {
   /** Packets in transit to the leader, and to the learner; oldest first. */

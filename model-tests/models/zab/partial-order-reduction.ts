@@ -21,7 +21,7 @@
 
 import { PairMemo } from "../../checker/memo.ts";
 import type { AbstractStates } from "./abstract.ts";
-import type { ServerEvent } from "./server-state.ts";
+import type { ServerEvent } from "./server/server-state.ts";
 import type { ServerInfo, ZabWorld } from "./world.ts";
 
 const NO = 0;

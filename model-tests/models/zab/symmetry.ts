@@ -8,7 +8,7 @@ import type { ServerId } from "../../../spec/vocabulary.ts";
 import { hashText } from "../../checker/fingerprint.ts";
 import type { Symmetry, Words } from "../../checker/model.ts";
 import type { MembershipBounds, ZabLayout } from "./layout.ts";
-import type { ServerState } from "./server-state.ts";
+import type { ServerState } from "./server/server-state.ts";
 import type { ZabWorld } from "./world.ts";
 
 type Rename = (id: ServerId) => ServerId;

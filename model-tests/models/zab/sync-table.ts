@@ -19,7 +19,7 @@ import {
 } from "../../../src/server/replication/leader/history-sender.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
-import { type DiskState, EMPTY_DISK, ModelDisk, type RecoveryChart } from "./model-disk.ts";
+import { type DiskState, EMPTY_DISK, ModelDisk, type RecoveryChart } from "./server/model-disk.ts";
 
 export interface TableBounds {
   readonly epochs: number;

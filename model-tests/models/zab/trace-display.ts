@@ -12,7 +12,7 @@ import {
   serverOfAction,
   type ZabLayout,
 } from "./layout.ts";
-import type { Packet } from "./values.ts";
+import type { Packet } from "./server/values.ts";
 import type { ZabWorld } from "./world.ts";
 
 const nameOf = (server: number): string => `s${server + 1}`;

@@ -21,14 +21,14 @@ import {
   linkMachine,
   type PairLinks,
 } from "./links.ts";
-import { Member } from "./member.ts";
-import { type ElectionOutput, type GhostOutput, type ServerOutput, SLOTS, type Slot } from "./outputs.ts";
 import type { QuietTakes } from "./partial-order-reduction.ts";
-import type { ZabParts } from "./parts.ts";
-import { ServerMachine } from "./server-machine.ts";
-import type { Charts, ServerEvent } from "./server-state.ts";
-import type { UpPacket } from "./values.ts";
-import { serverView } from "./view.ts";
+import { Member } from "./server/member.ts";
+import { type ElectionOutput, type GhostOutput, type ServerOutput, SLOTS, type Slot } from "./server/outputs.ts";
+import type { ZabParts } from "./server/parts.ts";
+import { ServerMachine } from "./server/server-machine.ts";
+import type { Charts, ServerEvent } from "./server/server-state.ts";
+import type { UpPacket } from "./server/values.ts";
+import { serverView } from "./server/view.ts";
 
 /** The quorum rule that a server uses. */
 export interface Decides {

@@ -1,15 +1,9 @@
 import { describe, expect, test } from "vitest";
-import {
-  createTxn,
-  fingerprint,
-  StorageHarness,
-  seeded,
-  treeAfter,
-} from "../../../model-tests/simulator/storage-harness.ts";
-import { directoryOn, lookInto } from "../../../model-tests/support/data-directories.ts";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { directoryOn, lookInto } from "../../testing/support/data-directories.ts";
+import { createTxn, fingerprint, StorageHarness, seeded, treeAfter } from "../../testing/support/storage-harness.ts";
 import { Backup } from "./backup.ts";
 import { writeNewDirectory } from "./restore.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { lookInto } from "../../../model-tests/support/data-directories.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { connect } from "../../client/connect.ts";
 import { TestEnsemble } from "../../testing/ensemble.ts";
+import { lookInto } from "../../testing/support/data-directories.ts";
 import { carryOut, compareWithLive } from "./live-restore.ts";
 
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];

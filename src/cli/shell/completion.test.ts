@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { connected, type ScriptedReply, ScriptedWorld } from "../../../model-tests/support/scripted-client-world.ts";
 import { connect } from "../../client/index.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { TestEnsemble } from "../../testing/index.ts";
+import { connected, type ScriptedReply, ScriptedWorld } from "../../testing/support/scripted-client-world.ts";
 import { complete } from "./completion.ts";
 
 const COMMANDS = ["create", "get", "getAcl", "ls"];

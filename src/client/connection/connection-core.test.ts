@@ -1,4 +1,9 @@
 import { describe, expect, test } from "vitest";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
+import { Stat } from "../../common/protocol/records.ts";
+import { EventType } from "../../common/protocol/watch-events.ts";
 import {
   connected,
   data,
@@ -9,12 +14,7 @@ import {
   ScriptedWorld,
   SESSION,
   STAT,
-} from "../../../model-tests/support/scripted-client-world.ts";
-import type { SessionId } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
-import { Stat } from "../../common/protocol/records.ts";
-import { EventType } from "../../common/protocol/watch-events.ts";
+} from "../../testing/support/scripted-client-world.ts";
 import { AuthFailed, ClientClosed, ConnectionLoss, SessionExpired } from "../errors.ts";
 import type { WatchedEvent } from "../watches.ts";
 import { frame } from "./frame.ts";

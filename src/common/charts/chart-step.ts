@@ -2,7 +2,7 @@
  * One step of a chart as a pure function: `(snapshot, event) → snapshot and actions`. It is equivalent to xstate's
  * public `transition()`, but avoids the temporary actor that the latter creates on every call (10–26 µs): one inert
  * scope serves all charts. This depends on xstate's internals, so only this file uses them, xstate's version is pinned,
- * and model-tests/parity compares both functions on every chart.
+ * and model-tests/conformance/parity compares both functions on every chart.
  */
 import {
   type AnyActorScope,

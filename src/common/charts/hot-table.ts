@@ -4,7 +4,7 @@
  *
  * A hot transition is the only one for its event, has no target and no guard, and has a single `hot` action. The
  * interpreter would therefore not change the state, and the table can replace it. `compileHotTable` rejects charts that
- * violate this rule, and model-tests/parity checks that table and interpreter agree.
+ * violate this rule, and model-tests/conformance/parity checks that table and interpreter agree.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
 import type { HotParams } from "../../../spec/chart-actions.ts";

@@ -2,7 +2,7 @@
  * Writes a server's trace, which `npm run check:traces` replays through the charts: chart steps, relevant packets, and
  * what was logged, applied and persisted. It is off by default; writers hold a `Tracer | null`.
  *
- * A line is a JSON array that begins with its number; see model-tests/trace/format.schema.ts. Frequent lines are
+ * A line is a JSON array that begins with its number; see model-tests/conformance/traces/format.schema.ts. Frequent lines are
  * formatted by hand, and payloads are never written: a packet is represented by its type and zxid.
  */
 import type { EventObject } from "xstate";

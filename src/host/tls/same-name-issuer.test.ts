@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { Authority, openssl } from "../../../model-tests/support/certificates.ts";
+import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";

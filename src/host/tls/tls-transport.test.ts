@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Authority, openssl } from "../../../model-tests/support/certificates.ts";
+import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import type { Report } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";

@@ -1,7 +1,7 @@
 /** A server that lost its disk, with db.autocreate=false, until it has acknowledged a leader's history. */
 import { describe, expect, test } from "vitest";
-import { createTxn, StorageHarness, seeded } from "../../../model-tests/simulator/storage-harness.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { createTxn, StorageHarness, seeded } from "../../testing/support/storage-harness.ts";
 
 describe("a server that lost its history and received a leader's snapshot", () => {
   const SYNCED = 0x100000005;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { createTxn, StorageHarness, seeded, treeAfter } from "../../../model-tests/simulator/storage-harness.ts";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea, DiskEffect } from "../../common/io/disk-io.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { createTxn, StorageHarness, seeded, treeAfter } from "../../testing/support/storage-harness.ts";
 import { logHeader } from "./log/log-format.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);

@@ -4,6 +4,8 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import {
   createTxn,
   StorageHarness,
@@ -11,9 +13,7 @@ import {
   setDataTxn,
   type TestTxn,
   treeAfter,
-} from "../../../model-tests/simulator/storage-harness.ts";
-import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { FakeDisk } from "../../testing/host/fake-disk.ts";
+} from "../../testing/support/storage-harness.ts";
 import type { EpochKind } from "./storage-facts.ts";
 
 type Op =

@@ -1,9 +1,9 @@
 /** Queues release what has left them at once: a txn may be as large as a megabyte, and thousands may follow each other. */
 import { expect, test } from "vitest";
-import { areCollected } from "../../../model-tests/support/garbage.ts";
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
+import { areCollected } from "../../testing/support/garbage.ts";
 import { PendingRequest, RequestQueue } from "../requests/connection/request-queue.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LearnerBroadcast } from "./learner/learner-broadcast.ts";

@@ -1,8 +1,8 @@
 /** The lines are those of Apache ZooKeeper 3.8.0 for the same requests, except for the session id. */
 import { expect, test } from "vitest";
-import * as op from "../../../model-tests/support/raw-requests.ts";
-import { StandaloneServer } from "../../../model-tests/support/standalone-server.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
+import * as op from "../../testing/support/raw-requests.ts";
+import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import { Audit, auditLine } from "./audit.ts";
 
 function audited(): { server: StandaloneServer; lines: string[] } {

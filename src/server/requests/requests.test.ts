@@ -1,16 +1,11 @@
 import { expect, test } from "vitest";
-import * as op from "../../../model-tests/support/raw-requests.ts";
-import {
-  type RawClient,
-  type Reply,
-  request,
-  StandaloneServer,
-} from "../../../model-tests/support/standalone-server.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
+import * as op from "../../testing/support/raw-requests.ts";
+import { type RawClient, type Reply, request, StandaloneServer } from "../../testing/support/standalone-server.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** A server that commits only on request, and a client of it. */

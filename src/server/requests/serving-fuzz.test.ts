@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import * as op from "../../../model-tests/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../model-tests/support/standalone-server.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
+import * as op from "../../testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 /*
  * Whatever clients send, however the network divides it, and whenever the ensemble answers: nothing throws, every reply

@@ -15,7 +15,7 @@ import type { SimNetwork, SimStream, StreamEnd } from "./network.ts";
 /**
  * Hooks for memory that a server borrows or gives away. By default, the memory remains readable for longer than
  * guaranteed; the simulator's checks overwrite it at once to find code that still reads it
- * (model-tests/simulator/poisoned-memory.ts).
+ * (src/testing/support/poisoned-memory.ts).
  */
 export interface MemoryRules {
   created(server: Server): void;

@@ -6,7 +6,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { backupCommand, compareCommand, cutCommand, inspectCommand, restoreCommand } from "./commands.ts";
 
 /** Written by Apache ZooKeeper 3.8.0. */
-const APACHE = join(import.meta.dirname, "../../model-tests/storage/apache-3.8.0");
+const APACHE = join(import.meta.dirname, "../../../server/persistence/fixtures/apache-3.8.0");
 
 const COMMANDS = {
   backup: backupCommand,

@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { createTxn, StorageHarness, setDataTxn, treeAfter } from "../../../../model-tests/simulator/storage-harness.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { createTxn, StorageHarness, setDataTxn, treeAfter } from "../../../testing/support/storage-harness.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import { readTrailer, snapshotTrailer } from "./snapshot-format.ts";
 

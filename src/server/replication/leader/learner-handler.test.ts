@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { TestRoleWorld } from "../../../../model-tests/support/role-world.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
+import { TestRoleWorld } from "../../../testing/support/role-world.ts";
 import { LearnerHandler } from "./learner-handler.ts";
 
 const EPOCH = 1 as Epoch;

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { restingPeer, TestRoleWorld } from "../../../../model-tests/support/role-world.ts";
 import { makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { PacketType, packetName, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
+import { restingPeer, TestRoleWorld } from "../../../testing/support/role-world.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 

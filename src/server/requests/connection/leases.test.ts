@@ -1,7 +1,7 @@
 /** The times of a lease. model-tests/simulator/leases.test.ts checks what they guarantee. */
 import { expect, test } from "vitest";
-import { ping } from "../../../../model-tests/support/raw-requests.ts";
-import { StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
+import { ping } from "../../../testing/support/raw-requests.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 /** A follower with a session of 6 s. The test confirms its reports. */
 function follower() {

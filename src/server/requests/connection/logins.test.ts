@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { answerChallenge, CLIENT_LOGIN } from "../../../common/protocol/digest-md5.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const md5 = (bytes: Uint8Array) => createHash("md5").update(bytes).digest();
 const saslUsers = new Map([["bob", "secret"]]);

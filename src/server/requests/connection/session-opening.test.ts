@@ -1,6 +1,4 @@
 import { expect, test } from "vitest";
-import { closeSession, create, getData, ping } from "../../../../model-tests/support/raw-requests.ts";
-import { connectRequest, frame, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -8,6 +6,8 @@ import { ConnectRequest } from "../../../common/protocol/records.ts";
 import { MOVE_CXID } from "../../../common/protocol/session-move.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
 import { decodeTxn } from "../../../common/protocol/txn.ts";
+import { closeSession, create, getData, ping } from "../../../testing/support/raw-requests.ts";
+import { connectRequest, frame, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const ZEROS = Buffer.alloc(16);
 

@@ -1,14 +1,9 @@
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import {
-  type RawClient,
-  type Reply,
-  request,
-  StandaloneServer,
-} from "../../../../model-tests/support/standalone-server.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { Stat } from "../../../common/protocol/records.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, type Reply, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const COUNT = 5000;
 

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 /** Enough nodes for the read-ahead to be used. */
 const NODES = 6000;

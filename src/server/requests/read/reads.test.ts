@@ -1,7 +1,4 @@
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, type Reply, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
-import { onlyPerms } from "../../../../model-tests/support/write-errors.ts";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
@@ -17,6 +14,9 @@ import {
   WhoAmIResponse,
 } from "../../../common/protocol/records.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, type Reply, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const reader = (reply: Reply): JuteReader => new JuteReader(reply.body);
 
@@ -274,7 +274,7 @@ test("setWatches sends missed events before its reply and registers the other wa
   ]);
 });
 
-// CVE-2024-23944, which Apache fixed in 3.8.4; found by random scripts on both servers (model-tests/differential).
+// CVE-2024-23944, which Apache fixed in 3.8.4; found by random scripts on both servers (test/differential).
 test("clients receive no events for nodes that they may not read", () => {
   const { server, client } = stage();
   const other = server.connect();

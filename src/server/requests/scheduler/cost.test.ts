@@ -1,10 +1,10 @@
 /** If one client sends expensive requests, others are served in between, and the total cost is bounded. */
 import { describe, expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const MIB = 2 ** 20;
 

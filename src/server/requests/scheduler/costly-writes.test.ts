@@ -1,8 +1,8 @@
 /** Short writes that cause much work, at once or later. */
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const EPHEMERAL = { flags: 1 };
 const STATS = "/zookeeper/quota/a/zookeeper_stats";

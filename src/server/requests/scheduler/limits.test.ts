@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "./request-limits.ts";
 
 const KB = 1024;

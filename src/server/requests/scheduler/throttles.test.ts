@@ -1,9 +1,9 @@
 /** Limits that an operator sets with Apache ZooKeeper's settings. */
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { LIMIT_DEFAULTS } from "../../config/keys/limit-keys.ts";
 import { ConnectionThrottle } from "../connection/connection-throttle.ts";
 

@@ -1,9 +1,9 @@
 /** Local sessions, as recorded from Apache ZooKeeper 3.8.0 with localSessionsEnabled. */
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 

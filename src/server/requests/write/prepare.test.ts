@@ -1,14 +1,14 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
-import { onlyPerms } from "../../../../model-tests/support/write-errors.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../../common/protocol/txn.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;
 const last = (server: StandaloneServer): Txn => decodeTxn(server.entries.at(-1) ?? Buffer.alloc(0));

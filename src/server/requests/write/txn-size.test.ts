@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
 import type { Acl } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import type { ServingConfig } from "../serving-config.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;

@@ -1,17 +1,11 @@
 import { expect, test } from "vitest";
-import * as op from "../../../../model-tests/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../../model-tests/support/standalone-server.ts";
-import {
-  CONTRADICTIONS,
-  onlyPerms,
-  READ_ONLY,
-  STAGE,
-  WRITE_ERRORS,
-} from "../../../../model-tests/support/write-errors.ts";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { Create2Response, CreateResponse, GetACLResponse, Stat } from "../../../common/protocol/records.ts";
+import * as op from "../../../testing/support/raw-requests.ts";
+import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { CONTRADICTIONS, onlyPerms, READ_ONLY, STAGE, WRITE_ERRORS } from "../../../testing/support/write-errors.ts";
 
 /** A server with the nodes that the error tables refer to. */
 function stage(): { server: StandaloneServer; client: RawClient } {

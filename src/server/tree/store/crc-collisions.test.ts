@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { collidingNames } from "../../../../model-tests/support/colliding-names.ts";
+import { collidingNames } from "../../../testing/support/colliding-names.ts";
 import { crc32 } from "./crc32.ts";
 import { NO_NODE, ROOT } from "./znode-records.ts";
 import { ZnodeStore } from "./znode-store.ts";

@@ -1,0 +1,36 @@
+/** A leader that hands the leadership over creates a txn that no client asked for. */
+import { expect, test } from "vitest";
+import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
+import type { Line } from "../../history/format.ts";
+import { historyOf } from "../../history/read-history.ts";
+import { checkHistory } from "../check-history.ts";
+import { serverLogOf } from "../witness/server-log.ts";
+import { create } from "./requests.ts";
+import { Stage } from "./simulated-ensemble.ts";
+import { logOf } from "./txns.ts";
+
+test.each<readonly [string, TxnBody, string]>([
+  ["changes nothing: valid", { type: OpCode.error, err: -6 }, "valid"],
+  [
+    "changes a node: a violation",
+    { type: OpCode.setData, path: "/a", data: Buffer.from("1"), version: 1 },
+    "violation",
+  ],
+])("a txn of no session that %s", (_, body, verdict) => {
+  const stage = new Stage();
+  const client = stage.actor(1);
+  const asking = stage.ask(client, create("/a", "0", "persistent"));
+  stage.answer(asking);
+  stage.txns.push(
+    makeTxn(0n as SessionId, 0, (stage.txns.at(-1)!.zxid + 1) as Zxid, stage.txns.at(-1)!.time, body, null),
+  );
+  const lines = stage.end();
+  // A client without a session yet, as in every recorded run.
+  const connection: Line = { kind: "conn", t: 0, proc: 2, session: "0x0", conn: 0, server: 0, state: "disconnected" };
+  const history = historyOf([lines[0]!, connection, ...lines.slice(1)]);
+  expect(checkHistory(history, { logs: [serverLogOf(1, [logOf(stage.txns)])], tickTimeMs: 1000 }).verdict).toBe(
+    verdict,
+  );
+});

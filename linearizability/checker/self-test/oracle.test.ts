@@ -1,0 +1,101 @@
+/**
+ * Many small histories, each judged by both algorithms and by a third that tries every order (oracle.ts).
+ * About one in four is invalid, and many others look invalid but are not. `describeSmall` prints the history of a
+ * failing seed.
+ */
+import { expect, test } from "vitest";
+import type { Line } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { historyOf } from "../../history/read-history.ts";
+import { checkHistory } from "../check-history.ts";
+import { describeOp } from "../describe.ts";
+import { partition } from "../search/partitions.ts";
+import { serverLogOf } from "../witness/server-log.ts";
+import { hasOrder, hasWitness } from "./oracle.ts";
+import { type SmallHistory, smallHistory } from "./small-histories.ts";
+import { logOf } from "./txns.ts";
+
+const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 1500);
+const TICK_MS = 1000;
+
+interface Counted {
+  legal: number;
+  /** Number of histories without any valid order. */
+  illegal: number;
+  /** Number of histories that have a valid order, but not the one of their zxids. */
+  wrongZxids: number;
+  /** Number of histories that, without logs, only the oracle rejects. */
+  missed: number;
+}
+
+test("for many small histories, both checkers agree with a search of all orders", {
+  timeout: 600_000,
+}, () => {
+  const counted: Counted = { legal: 0, illegal: 0, wrongZxids: 0, missed: 0 };
+  for (let seed = 1; seed <= HISTORIES; seed++) {
+    const small = smallHistory(seed);
+    const history = historyOf(small.lines.map(unintroduced));
+    const disagreement = compare(small, history, counted);
+    if (disagreement !== null) expect.fail(`seed ${seed}: ${disagreement}\n${describeSmall(history)}`);
+  }
+  expect(counted.legal).toBeGreaterThan(HISTORIES * 0.4);
+  expect(counted.illegal + counted.wrongZxids).toBeGreaterThan(HISTORIES * 0.4);
+  // Without logs, uncertain changes after lost answers are not checked for a free zxid
+  // (docs/evidence/history-checker.md).
+  expect(counted.missed).toBeLessThan(HISTORIES * 0.0015);
+});
+
+/** Resets the last seen zxid that a client reported to a new server, since the alterations do not update it. */
+function unintroduced(line: Line): Line {
+  if (line.kind !== "conn") return line;
+  const { lastZxidSeen: _, ...rest } = line;
+  return rest;
+}
+
+/** null if all agree. */
+function compare(small: SmallHistory, history: History, counted: Counted): string | null {
+  const search = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "search" }).search!.result;
+  // Each partition is searched alone, which is equivalent to searching all at once, except for reads of other znodes.
+  const parts = partition(history).every(({ ops }) => hasOrder(history, ops));
+  if ((search === "valid") !== parts) return `the search says ${search}; every order of each part: ${parts}`;
+  const ordered = hasOrder(history);
+  if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
+
+  const logs = [serverLogOf(1, [logOf(small.stage.txns)])];
+  const logged = hasWitness(history, fatesOf(small, history));
+  const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "witness" });
+  if ((white.verdict === "valid") !== logged)
+    return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
+
+  const traced = hasWitness(history, null);
+  const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });
+  const both = black.verdict === "valid" && search === "valid";
+  if (!both && traced) return `without logs the checkers refuse what the oracle takes: ${black.violations[0]?.summary}`;
+  if (logged && !traced) return "with logs the oracle takes what it refuses without";
+  if (traced && !ordered) return "there is a witness, but no order";
+  if (!small.altered && !logged) return "it was legal when it was made";
+  if (logged) counted.legal++;
+  else if (ordered) counted.wrongZxids++;
+  else counted.illegal++;
+  if (both && !traced) counted.missed++;
+  return null;
+}
+
+/** Positions of writes in the leader's order, by operation. */
+function fatesOf({ stage: { txns } }: SmallHistory, { operations }: History): Map<number, number> {
+  const fates = new Map<number, number>();
+  for (const { sessionId, cxid, zxid } of txns) {
+    const session = operations.sessions.indexOf(sessionId);
+    for (let i = 0; i < operations.count; i++) {
+      if (operations.session[i] === session && operations.xid[i] === cxid) fates.set(i, zxid);
+    }
+  }
+  return fates;
+}
+
+function describeSmall({ operations }: History): string {
+  return Array.from({ length: operations.count }, (_, i) => {
+    const { invoked, completed, zxid } = operations;
+    return `  ${invoked[i]}–${completed[i]} µs, zxid ${zxid[i]}: ${describeOp(operations, i)}`;
+  }).join("\n");
+}

@@ -1,0 +1,87 @@
+/** Observes, delays or fails system calls of a process with strace, if it is installed and permitted. */
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { execa } from "execa";
+import type { Launch, Member } from "../member.ts";
+import { until } from "../until.ts";
+
+let missing: string | null | undefined;
+
+/** Why strace cannot be used here; null if it can. */
+export function straceLacks(): string | null {
+  missing ??= probe();
+  return missing;
+}
+
+function probe(): string | null {
+  const inject = ["-f", "-qq", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO", "-o", "/dev/null"];
+  const { error, status } = spawnSync("strace", [...inject, "true"], { stdio: "ignore", timeout: 10_000 });
+  if (error !== undefined) return "strace is not installed";
+  return status === 0 ? null : "strace may not attach to processes here";
+}
+
+export interface Injection {
+  /** Detaches from the process, which continues normally. */
+  lift(): Promise<void>;
+}
+
+/** System calls that make data durable: syncs, and positional writes, because their descriptors may be synchronous. */
+const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
+
+/** Delay in µs of each observed write, as on a hard disk, so that there is unsynced data at any moment. */
+const NOTED_WRITE_US = 4000;
+
+/** Attaches to a running server and affects all its file writes and syncs until `lift`. */
+export async function injectIntoSyncs(member: Member, what: string): Promise<Injection> {
+  const trace = ["-e", `trace=${DURABLE_CALLS}`, "-e", `inject=${DURABLE_CALLS}:${what}`];
+  const options = ["-f", "-o", "/dev/null", ...trace];
+  const tracer = execa("strace", [...options, "-p", String(member.pid)], {
+    reject: false,
+    cleanup: true,
+    stdin: "ignore",
+  });
+  await attached(tracer);
+  return {
+    lift: async () => {
+      // On SIGINT, strace detaches from the process before it ends.
+      tracer.kill("SIGINT");
+      await tracer;
+    },
+  };
+}
+
+/** strace reports this on its standard error. */
+function attached(tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.ReadableStream }): Promise<void> {
+  return new Promise((resolve) => {
+    tracer.stderr.on("data", (chunk: Buffer) => {
+      if (chunk.toString().includes("attached")) resolve();
+    });
+    void tracer.then(() => resolve());
+  });
+}
+
+/**
+ * Starts a server under a tracer that records every file write and sync (`LostWrites` reads the record). The tracer is
+ * a grandchild (-D), so that the process that was started is the server itself.
+ */
+export function noteWrites(launch: Launch, notes: string): Launch {
+  const noted = ["-e", `trace=openat,${DURABLE_CALLS}`, "-e", "signal=none", "-y", "-s", "0"];
+  const late = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${NOTED_WRITE_US}`];
+  const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...noted, ...late];
+  return { ...launch, command: "strace", args: [...options, "-o", notes, launch.command, ...launch.args] };
+}
+
+/**
+ * Kills a traced server and waits until its tracer has written everything: a missing sync would make durable writes
+ * look lost.
+ */
+export async function killTraced(member: Member): Promise<void> {
+  const tracer = member.running ? tracerOf(member.pid) : 0;
+  await member.kill();
+  if (tracer > 0)
+    await until("the tracer to end", () => !existsSync(`/proc/${tracer}`), { timeoutMs: 5000, everyMs: 10 });
+}
+
+function tracerOf(pid: number): number {
+  return Number(/^TracerPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0);
+}

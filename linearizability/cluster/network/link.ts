@@ -1,0 +1,205 @@
+/**
+ * A TCP proxy in front of one port of a server. Clients and other servers are given the proxy's port, so that each
+ * direction of their connections can be disturbed separately.
+ */
+import { connect, createServer, type Server, type Socket } from "node:net";
+import type { Random } from "../random.ts";
+import { Pipe } from "./pipe.ts";
+import { Wire } from "./wire.ts";
+
+export type LinkKind = "client" | "quorum" | "election";
+
+export interface LinkOptions {
+  /** Id of the connecting server; 0 for clients. */
+  readonly from: number;
+  readonly to: number;
+  readonly kind: LinkKind;
+  readonly listenPort: number;
+  readonly targetPort: number;
+  readonly random: Random;
+  /** Changes the first bytes of a connection. */
+  readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
+}
+
+const HOST = "127.0.0.1";
+/**
+ * Time in ms to wait until somebody listens on the target port. A proxy accepts a connection before it knows this, and
+ * can then only reset it, while a kernel would have refused it. The difference matters: a server whose connection is
+ * reset assumes that its leader is gone, but after a refusal it tries again. Leaders start to listen shortly after
+ * their election, so links to quorum ports keep trying for a while.
+ */
+const PATIENCE_MS: Readonly<Record<LinkKind, number>> = { quorum: 1000, election: 60, client: 60 };
+const RETRY_MS = 10;
+
+export class Link {
+  readonly from: number;
+  readonly to: number;
+  readonly kind: LinkKind;
+  readonly port: number;
+  /** The direction towards the server. */
+  readonly forth = new Wire();
+  readonly back = new Wire();
+  readonly #options: LinkOptions;
+  readonly #relays = new Set<Relay>();
+  readonly #server: Server;
+  /** Number of accepted connections so far. */
+  accepted = 0;
+
+  constructor(options: LinkOptions) {
+    this.from = options.from;
+    this.to = options.to;
+    this.kind = options.kind;
+    this.port = options.listenPort;
+    this.#options = options;
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => this.#accept(near));
+  }
+
+  listen(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#server.once("error", reject);
+      this.#server.listen({ host: HOST, port: this.port }, resolve);
+    });
+  }
+
+  /** Number of open connections. */
+  get connections(): number {
+    return this.#relays.size;
+  }
+
+  /** Resets every connection. @returns their number */
+  reset(): number {
+    const count = this.#relays.size;
+    for (const relay of [...this.#relays]) relay.reset();
+    return count;
+  }
+
+  close(): Promise<void> {
+    this.reset();
+    return new Promise((resolve) => {
+      this.#server.close(() => resolve());
+    });
+  }
+
+  #accept(near: Socket): void {
+    this.accepted++;
+    // Errors are followed by "close", which is handled.
+    near.on("error", () => {});
+    if (this.forth.refuse || this.back.refuse) {
+      near.resetAndDestroy();
+      return;
+    }
+    const { targetPort, random, rewrite } = this.#options;
+    const { forth, back } = this;
+    const ended = (): void => void this.#relays.delete(relay);
+    const patienceMs = PATIENCE_MS[this.kind];
+    const relay = new Relay({ near, forth, back, targetPort, random, rewrite, patienceMs, ended });
+    this.#relays.add(relay);
+    relay.start();
+  }
+}
+
+interface RelayOptions {
+  readonly near: Socket;
+  readonly forth: Wire;
+  readonly back: Wire;
+  readonly targetPort: number;
+  readonly random: Random;
+  readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
+  readonly patienceMs: number;
+  readonly ended: () => void;
+}
+
+/** A connection and its continuation to the target. */
+class Relay {
+  readonly #options: RelayOptions;
+  readonly #forth: Pipe;
+  #back: Pipe | null = null;
+  #far: Socket | null = null;
+  readonly #halfOpen: boolean;
+  readonly #giveUpAtMs: number;
+  #retry: NodeJS.Timeout | null = null;
+  #finished = 0;
+  #over = false;
+
+  constructor(options: RelayOptions) {
+    this.#options = options;
+    const { near, forth, back } = options;
+    this.#halfOpen = forth.halfOpen || back.halfOpen;
+    this.#giveUpAtMs = performance.now() + options.patienceMs;
+    this.#forth = this.#pipe(near, forth, options.rewrite);
+    // The connecting side gave up before the target was reached.
+    const gaveUp = (): void => {
+      if (this.#far !== null) return;
+      this.#end();
+      near.destroy();
+    };
+    near.once("end", gaveUp).once("close", gaveUp);
+  }
+
+  start(): void {
+    const { forth, back } = this.#options;
+    forth.watch(this.#proceed);
+    back.watch(this.#proceed);
+    this.#proceed();
+  }
+
+  reset(): void {
+    if (this.#over) return;
+    this.#end();
+    this.#options.near.resetAndDestroy();
+    this.#far?.resetAndDestroy();
+  }
+
+  /** Connects to the target as soon as no fault prevents it. */
+  readonly #proceed = (): void => {
+    const { near, forth, back, targetPort } = this.#options;
+    if (this.#over || this.#far !== null) return;
+    if (this.#halfOpen) {
+      if (!forth.halfOpen && !back.halfOpen) this.reset();
+      return;
+    }
+    // A TCP handshake needs both directions.
+    if (forth.hold || back.hold) return;
+    const far = connect({ host: HOST, port: targetPort, noDelay: true, allowHalfOpen: true });
+    this.#far = far;
+    far.on("error", () => {});
+    const refused = (): void => this.#refused();
+    far.once("close", refused);
+    far.once("connect", () => {
+      far.off("close", refused);
+      this.#back = this.#pipe(far, back);
+      this.#forth.connect(far);
+      this.#back.connect(near);
+    });
+  };
+
+  #refused(): void {
+    if (this.#over) return;
+    this.#far = null;
+    if (performance.now() < this.#giveUpAtMs) this.#retry = setTimeout(this.#proceed, RETRY_MS);
+    else this.reset();
+  }
+
+  #pipe(source: Socket, wire: Wire, rewrite?: (first: Buffer) => Buffer): Pipe {
+    const { random } = this.#options;
+    const finished = (): void => this.#pipeFinished();
+    return new Pipe({ source, wire, random, rewrite, cut: () => this.reset(), finished });
+  }
+
+  #pipeFinished(): void {
+    this.#finished++;
+    if (this.#finished === 2) this.#end();
+  }
+
+  #end(): void {
+    if (this.#over) return;
+    this.#over = true;
+    const { forth, back, ended } = this.#options;
+    forth.unwatch(this.#proceed);
+    back.unwatch(this.#proceed);
+    this.#forth.close();
+    this.#back?.close();
+    if (this.#retry !== null) clearTimeout(this.#retry);
+    ended();
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Changes of membership: server lists that shrink and grow by restarts, and foreign servers that claim to be members.
+ */
+import { nonsense, say } from "../../src/testing/support/invalid-messages.ts";
+import type { Member } from "../cluster/member.ts";
+import { PEER_PORTS } from "../cluster/network/network.ts";
+import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
+import { startAll } from "./processes.ts";
+
+const STRANGERS = 6;
+
+/**
+ * Restarts servers one after the other with another list, some by kill -9 and some before the previous one serves
+ * again.
+ */
+async function restartWith(field: Field, members: readonly Member[], listed: readonly number[]): Promise<void> {
+  for (const member of field.random.shuffled(members)) {
+    member.heldDown = true;
+    await (field.random.chance(0.5) ? member.kill() : member.stop());
+    member.relist(listed);
+    startAll([member]);
+    if (field.random.chance(0.7)) await field.hold(field.random.int(500, 2500));
+  }
+}
+
+const resize: Nemesis = {
+  name: "resize",
+  about:
+    "the ensemble shrinks to a majority of its servers and grows again, by restarts with a new server list in random order",
+  kind: "process",
+  changesLeader: true,
+  exclusive: true,
+  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
+  strike: async (field, holdMs) => {
+    const { cluster, random } = field;
+    const shuffled = random.shuffled(cluster.members);
+    const [staying, leaving] = [shuffled.slice(0, cluster.quorum), shuffled.slice(cluster.quorum)];
+    await field.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
+      inject: async () => {
+        await restartWith(field, staying, ids(staying));
+        for (const member of leaving) member.heldDown = true;
+        await Promise.all(leaving.map((member) => member.stop()));
+      },
+      during: () => field.hold(holdMs / 2),
+      heal: async () => {
+        for (const member of leaving) member.relist();
+        startAll(leaving);
+        await restartWith(field, staying, cluster.ids);
+      },
+    });
+    await cluster.serving(20_000).catch(() => {});
+  },
+};
+
+const strangers: Nemesis = {
+  name: "strangers",
+  about:
+    "foreign connections to the ports between servers: random bytes, ids of running servers, impossible epochs and rounds",
+  kind: "network",
+  strike: async (field, holdMs) => {
+    const { cluster, random } = field;
+    const one = (): Promise<void> => {
+      const port = random.pick(PEER_PORTS);
+      const { ports } = random.pick(cluster.members);
+      return say(
+        ports[port],
+        nonsense(port, cluster.ids, () => random.next()),
+      );
+    };
+    await field.fault(cluster.ids, `${STRANGERS} strangers at a time at the ports between servers`, {
+      inject: () => {},
+      during: async () => {
+        const untilMs = performance.now() + holdMs;
+        while (!field.over && performance.now() < untilMs) await Promise.all(Array.from({ length: STRANGERS }, one));
+      },
+      heal: () => {},
+    });
+  },
+};
+
+export const MEMBERSHIP_NEMESES: readonly Nemesis[] = [resize, strangers];

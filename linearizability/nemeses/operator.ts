@@ -1,0 +1,94 @@
+/** Changes that an operator makes on purpose while the ensemble serves: another leader, other members. */
+
+import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
+import type { Member } from "../cluster/member.ts";
+import { SUPER_DIGEST, SUPER_HEADERS } from "../cluster/super-user.ts";
+import type { Field, Nemesis } from "./nemesis.ts";
+import { startAll } from "./processes.ts";
+
+const CHANGED_WITHIN_MS = 20_000;
+const RETRY_MS = 200;
+
+const handOver: Nemesis = {
+  name: "hand-over",
+  about: "another server is made the leader, again and again (zoetrope lead)",
+  kind: "process",
+  changesLeader: true,
+  settings: { "admin.enableServer": "true", "DigestAuthenticationProvider.superDigest": SUPER_DIGEST },
+  lacks: ({ kind, servers }) => {
+    if (kind !== "zoetrope") return "Apache ZooKeeper has no such command";
+    return servers < 2 ? "there is no other server" : null;
+  },
+  strike: async (field, holdMs) => {
+    const untilMs = performance.now() + holdMs;
+    let done = 0;
+    let refusal: string | null = null;
+    while (!field.over && performance.now() < untilMs) {
+      const leader = await field.leader();
+      const successor = await field.follower();
+      const url = `http://127.0.0.1:${leader.ports.admin}/commands/lead?server=${successor.id}`;
+      refusal = await fetch(url, { method: "POST", headers: SUPER_HEADERS })
+        .then(async (answer) => ((await answer.json()) as { error: string | null }).error)
+        .catch((error: Error) => error.message);
+      if (refusal === null) {
+        done++;
+        // Requests are not lost, so this is no fault that clients may notice.
+        const detail = `server ${leader.id} hands the leadership over to server ${successor.id}`;
+        field.point([leader.id, successor.id], detail);
+      }
+      // A successor that was too slow may be in step a moment later.
+      await field.hold(refusal === null ? field.random.int(200, 1500) : RETRY_MS / 2);
+    }
+    if (done === 0 && refusal !== null) throw new Error(refusal);
+  },
+};
+
+const reconfig: Nemesis = {
+  name: "reconfig",
+  about: "a server is removed by reconfig while the ensemble serves, restarted, and added again; not with partitions",
+  kind: "process",
+  exclusive: true,
+  settings: { reconfigEnabled: "true", skipACL: "yes" },
+  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
+  strike: async (field, holdMs) => {
+    const member = field.random.chance(0.5) ? await field.leader() : await field.follower();
+    const { id, ports } = member;
+    await field.fault([id], `server ${id} removed by reconfig, and added again`, {
+      inject: () => reconfigured(field, member, { leaving: [String(id)] }),
+      during: async () => {
+        await field.hold(holdMs / 3);
+        member.heldDown = true;
+        await member.stop();
+        await field.hold(holdMs / 3);
+        startAll([member]);
+      },
+      heal: async () => {
+        startAll([member]);
+        const address = `127.0.0.1:${ports.quorum}:${ports.election}:participant;127.0.0.1:${ports.client}`;
+        await reconfigured(field, member, { joining: [`server.${id}=${address}`] });
+      },
+    });
+  },
+};
+
+/** Repeats the request to the other servers until they accept it, for example because the new member is in step. */
+async function reconfigured({ cluster }: Field, changed: Member, change: ReconfigOptions): Promise<void> {
+  const others = cluster.members.filter((member) => member !== changed);
+  const zk = connect(others.map(({ ports }) => `127.0.0.1:${ports.client}`).join(","));
+  const untilMs = performance.now() + CHANGED_WITHIN_MS;
+  try {
+    for (;;) {
+      try {
+        await zk.reconfig(change);
+        return;
+      } catch (error) {
+        if (!(error instanceof ZooKeeperError) || performance.now() > untilMs) throw error;
+        await new Promise((wake) => setTimeout(wake, RETRY_MS));
+      }
+    }
+  } finally {
+    await zk.close();
+  }
+}
+
+export const OPERATOR_NEMESES: readonly Nemesis[] = [handOver, reconfig];

@@ -1,0 +1,237 @@
+/**
+ * The server-connection chart in a real ClientService, where its state is an integer: inputs are a client's bytes,
+ * outputs the server's answers.
+ */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { ServerConnectionEvent } from "../../../../spec/connection/server-connection.machine.ts";
+import type { SessionId } from "../../../../spec/vocabulary.ts";
+import { connectionTable, isServed } from "../../../../src/server/requests/connection/connection-table.ts";
+import { Connections } from "../../../../src/server/requests/connection/connections.ts";
+import * as op from "../../../../src/testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+/** Sends nothing automatically: the end of a turn is a separate event. */
+class QuietServer extends StandaloneServer {
+  turns = false;
+  override endTurn(): void {
+    if (this.turns) super.endTurn();
+  }
+}
+
+export const connectionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).map((type) => ({ type }));
+
+const FLOOD_BYTES = 900_000;
+const SILENCE_MS = 100_000;
+const LOGIN = op.auth("digest", "ann:secret");
+const GARBAGE = Buffer.from("ffffffff", "hex");
+
+export interface ConnectionVariant {
+  /** Whether the client continues an existing session instead of requesting a new one. */
+  readonly returns: boolean;
+  /** Whether requests are served only after a digest login. */
+  readonly enforced: boolean;
+}
+
+export class ConnectionRig extends RecordingRig {
+  readonly timers = null;
+  readonly #server: QuietServer;
+  readonly #client: RawClient;
+  readonly #socket: number;
+  readonly #returns: boolean;
+  readonly #enforced: boolean;
+  #session = 0n as SessionId;
+  #closing = false;
+  #refused = op.auth("unheard-of", "");
+
+  constructor({ returns, enforced }: ConnectionVariant) {
+    super();
+    this.#server = new QuietServer({ enforcedAuthSchemes: enforced ? ["digest"] : [] });
+    const server = this.#server;
+    this.#returns = returns;
+    this.#enforced = enforced;
+    server.turns = true;
+    const other = server.connect();
+    other.one(...LOGIN);
+    other.one(...op.create("/big", { data: Buffer.alloc(FLOOD_BYTES) }));
+    if (returns) {
+      this.#session = other.sessionId;
+      other.hangUp();
+    }
+    server.immediate = false;
+    server.revalidates = false;
+    server.turns = false;
+    this.#client = server.accept();
+    this.#socket = this.#client.socket;
+  }
+
+  /** Exceeding the limit for unsent output is noticed in the same step, and so is the end of this condition. */
+  override mayFollow({ type }: EventObject): boolean {
+    return ["HELD_BACK", "FLUSHED", "LET_GO", "IDENTITY_REQUIRED"].includes(type);
+  }
+
+  cause(event: EventObject, chart: Reference): string | null {
+    if (chart.state === "draining" && (event.type === "SILENT" || event.type === "ROLE_ENDED")) {
+      return "its last words are handed over first, and it is closed";
+    }
+    if (chart.state === "established.heldBack" && event.type === "BAD_BYTES") {
+      return "nothing is read from a client that is held back";
+    }
+    if (event.type === "LOGIN_REFUSED") {
+      if (chart.state === "established.heldBack") return "nothing is read from a client that is held back";
+      if (chart.state === "established.identifying") this.#refused = op.getData("/nothing");
+      else this.#refused = op.auth("unheard-of", "");
+    }
+    const step = Connections.prototype.step;
+    const perform = this.#client.perform;
+    const { socket } = this.#client;
+    const steps = this.steps;
+    Connections.prototype.step = function (this: Connections, connection, type): void {
+      step.call(this, connection, type);
+      if (connection.socket !== socket) return;
+      steps.push({ event: { type }, to: connectionTable.states[connection.state] as string });
+    };
+    this.#client.perform = (effect) => {
+      const name = /^socket\.(pause|resume|close|destroy)$/.exec(effect.type)?.[1];
+      if (name !== undefined) this.outputs.push(`effect connection.${name}`);
+      perform.call(this.#client, effect);
+    };
+    try {
+      return this.#cause(event as ServerConnectionEvent);
+    } finally {
+      Connections.prototype.step = step;
+      this.#client.perform = perform;
+    }
+  }
+
+  #cause({ type }: ServerConnectionEvent): string | null {
+    const server = this.#server;
+    const client = this.#client;
+    switch (type) {
+      case "WORD_ANSWERED":
+        client.send(Buffer.from("ruok"));
+        return null;
+      case "SESSION_REQUESTED":
+        client.connect(this.#returns ? { sessionId: this.#session } : {});
+        return null;
+      case "SESSION_CONFIRMED":
+        if (this.#returns) server.service.revalidated(this.#session, true);
+        else server.commit();
+        this.#perform();
+        return null;
+      case "SESSION_REFUSED":
+        return this.#refuse();
+      case "BAD_BYTES":
+        client.send(GARBAGE);
+        return null;
+      case "REQUEST":
+        client.send(request(1, ...op.auth("ip", "")));
+        return null;
+      case "IDENTITY_REQUIRED":
+        return this.#enforced ? "it follows at once when its session stands" : "nobody has to log in";
+      case "IDENTIFIED":
+        client.send(request(4, ...LOGIN));
+        return null;
+      case "LOGIN_REFUSED":
+        client.send(request(4, ...this.#refused));
+        return null;
+      case "HELD_BACK":
+        for (let i = 0; i < 6 && this.steps.length === 0; i++) client.send(request(2, ...op.getData("/big")));
+        return null;
+      case "LET_GO":
+        this.#turn();
+        client.drain();
+        this.#turn();
+        return null;
+      case "LAST_REQUEST":
+        this.#closing = true;
+        client.send(request(3, ...op.closeSession));
+        return null;
+      case "ENDED":
+        return this.#end();
+      case "FLUSHED":
+        this.#turn();
+        return null;
+      case "OVERFLOWED":
+        return "asked for by 16 MiB of events that nobody reads: src/server/requests/scheduler/limits.test.ts";
+      case "SILENT":
+        server.time.ms += SILENCE_MS;
+        this.#turn();
+        return null;
+      case "ROLE_ENDED":
+        server.service.close(this.#effects);
+        server.perform(this.#effects.splice(0));
+        return null;
+      case "LEASE_ENDED":
+        return this.#endLease();
+      case "LOST":
+        client.hangUp();
+        return null;
+    }
+  }
+
+  readonly #effects: Parameters<StandaloneServer["perform"]>[0] = [];
+
+  /** Effects of steps caused by the ensemble are returned with the next input of any client. */
+  #perform(): void {
+    this.#server.accept();
+    this.#server.perform(this.#effects.splice(0));
+  }
+
+  #turn(): void {
+    this.#server.turns = true;
+    this.#server.endTurn();
+    this.#server.turns = false;
+  }
+
+  get #connection() {
+    return [...this.#server.service.connections()].find(({ socket }) => socket === this.#socket);
+  }
+
+  /** The server has no leader for half of the session's timeout. */
+  #endLease(): string | null {
+    const connection = this.#connection;
+    if (connection === undefined || !isServed[connection.state]) return "only a session that is served has a lease";
+    this.#server.service.suspend(Number.POSITIVE_INFINITY, this.#effects);
+    this.#server.time.ms += connection.timeoutMs / 2;
+    this.#turn();
+    return null;
+  }
+
+  #refuse(): string | null {
+    const client = this.#client;
+    const connection = this.#connection;
+    if (connection === undefined) return "it is gone";
+    if (connectionTable.states[connection.state] === "handshaking") {
+      client.connect({ sessionId: 0x77n, passwd: Buffer.alloc(16, 1) });
+      return null;
+    }
+    if (!this.#returns) return "a session that is being created is not refused";
+    this.#server.service.revalidated(this.#session, false);
+    this.#perform();
+    return null;
+  }
+
+  /** Either its closeSession is applied, or another connection takes over its session. */
+  #end(): string | null {
+    const server = this.#server;
+    if (this.#closing) {
+      this.#closing = false;
+      server.commit();
+      this.#perform();
+      return null;
+    }
+    const connection = this.#connection;
+    if (connection === undefined || connection.sessionId === 0n) return "nobody knows it by a session";
+    const own = connection.sessionId;
+    const thief = server.accept();
+    thief.connect({ sessionId: own });
+    return this.steps.length > 0 ? null : "nobody knows it by its session any more";
+  }
+
+  expected(effect: ChartEffect): readonly string[] {
+    return [`effect ${effect.type}`];
+  }
+}

@@ -1,0 +1,242 @@
+/** The learner-handler chart in a real LeaderRole: inputs are one learner's packets, outputs are packets and facts. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { LearnerHandlerContext, LearnerHandlerEvent } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type { PeerEvent } from "../../../../spec/peer/setup.ts";
+import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
+import type { Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
+import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
+import type { PeerChart } from "../../../../src/server/replication/peer-handlers.ts";
+import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
+import { restingPeer, TestRoleWorld } from "../../../../src/testing/support/role-world.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { PacketReader, packet } from "./isolated-server.ts";
+
+export interface HandlerVariant {
+  readonly epochAnnounced: Epoch | null;
+  readonly synchronizing: boolean;
+  readonly serving: boolean;
+}
+
+export const HANDLER_INIT_LIMIT_MS = 20_000;
+const SYNC_LIMIT_MS = 10_000;
+const EPOCH = 3 as Epoch;
+const SOCKET = 1;
+/** The last zxid of the leader's history. */
+const LAST = makeZxid(2, 5);
+const NAME = `learner.${SOCKET}`;
+const CONFIG = "server.1=s1:2888:3888\nversion=0";
+
+export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
+  const { epoch } = snapshot.context as LearnerHandlerContext;
+  return listedIn(snapshot).flatMap((type): EventObject[] => {
+    switch (type) {
+      case "FOLLOWERINFO":
+        return [0, 2].map((acceptedEpoch) => ({ type, sid: 2, acceptedEpoch }) as EventObject);
+      case "OBSERVERINFO":
+        return [{ type, sid: 4, acceptedEpoch: 1 } as EventObject];
+      case "ACKEPOCH":
+        return [LAST, LAST + 1, NO_ZXID].map((lastZxid) => ({ type, currentEpoch: 2, lastZxid }) as EventObject);
+      case "ACK":
+        return [makeZxid(epoch ?? 0, 0), makeZxid(epoch ?? 0, 7), LAST].map((zxid) => ({ type, zxid }) as EventObject);
+      case "BAD_PACKET":
+        return [{ type, reason: "a learner sent DIFF" } as EventObject];
+      case "EPOCH_ANNOUNCED":
+        return [{ type, epoch: EPOCH } as EventObject];
+      case "LINK_CLOSED":
+        return [{ type, reason: "reset" } as EventObject];
+      default:
+        return [{ type }];
+    }
+  });
+}
+
+export class LearnerHandlerRig extends RecordingRig {
+  readonly timers = NAME;
+  readonly #test: TestRoleWorld;
+  readonly #role: LeaderRole;
+  readonly #armed = new Set<string>();
+  readonly #reader = new PacketReader();
+  /** Whether a raw tree was sent, after which the link is not decoded. */
+  #raw = false;
+
+  constructor({ epochAnnounced, synchronizing, serving }: HandlerVariant) {
+    super();
+    const test = new TestRoleWorld({
+      configText: CONFIG,
+      limits: {
+        tickTimeMs: 2000,
+        initLimitMs: HANDLER_INIT_LIMIT_MS,
+        syncLimitMs: SYNC_LIMIT_MS,
+        maxPacketBytes: 2 ** 20,
+        learnerMemoryBytes: 2 ** 29,
+        readOnlyAfterMs: null,
+      },
+      links: { ...NO_LINKS, close: ({ socket }) => void this.outputs.push(`destroy ${socket}`) },
+      clients: NO_CLIENTS,
+      charts: new ChartRunners({
+        timer: (id, delayMs) => {
+          if (delayMs === null) this.#armed.delete(id);
+          else this.#armed.add(id);
+          if (!id.endsWith(":history")) this.outputs.push(`timer ${id} ${delayMs ?? "off"}`);
+        },
+        unexpected: (_chart, state, event) => void this.outputs.push(`unexpected ${event} in ${state}`),
+        stepped: (chart, _from, event, to) => {
+          if (chart === NAME && event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
+        },
+      }),
+    });
+    this.#test = test;
+    test.database.lastProcessedZxid = LAST;
+    const standing = synchronizing ? "leading.synchronization" : "leading.discovery.awaitingEpochAcks";
+    const state = serving ? "leading.broadcast" : epochAnnounced === null ? "leading.discovery" : standing;
+    this.#role = new LeaderRole(test.world, this.#peerChart(state));
+    if (serving) this.#role.open(EPOCH);
+    this.#role.accepted(test.link(SOCKET), "learner:1234");
+  }
+
+  /** Replaces the peer chart: records its inputs, and has no hot events. */
+  #peerChart(state: string): PeerChart {
+    const asked = (_: object, type: string): undefined => void this.outputs.push(`asked ${type}`);
+    const told = (event: object): void => {
+      const { type, ...payload } = event as PeerEvent;
+      this.outputs.push(`peer ${type} ${JSON.stringify(payload)}`);
+    };
+    const chart = restingPeer(state, told, new Proxy({}, { get: asked }));
+    return Object.assign(chart, { context: { acceptedEpoch: EPOCH, newEpoch: EPOCH } });
+  }
+
+  /** A short history is sent in the same step. */
+  override mayFollow({ type }: EventObject): boolean {
+    return type === "HISTORY_SENT";
+  }
+
+  mood(): string {
+    return this.#raw ? "tree" : "";
+  }
+
+  cause(event: EventObject, _chart: Reference): string | null {
+    const reason = this.#cause(event as LearnerHandlerEvent);
+    const effects: Effects = [];
+    this.#role.flush(effects);
+    for (const effect of effects) {
+      if (effect.type !== "socket.write" || this.#raw) continue;
+      for (const { type, zxid, data } of this.#reader.read(effect.bytes)) {
+        this.outputs.push(`packet ${packetName(type)} ${zxid} ${data?.toString("hex") ?? ""}`);
+        if (type === PacketType.SNAP) this.#raw = true;
+      }
+    }
+    return reason;
+  }
+
+  #cause(event: LearnerHandlerEvent): string | null {
+    const role = this.#role;
+    if ((event.type as string).startsWith("xstate.after")) {
+      if (!this.#armed.delete(`${NAME}:${event.type}`)) return "that timer does not run";
+      role.timer(`${NAME}:${event.type}`);
+      return null;
+    }
+    switch (event.type) {
+      case "FOLLOWERINFO":
+      case "OBSERVERINFO": {
+        const info = new JuteWriter(32);
+        LearnerInfo.write(info, { serverid: event.sid, protocolVersion: 0x10000, configVersion: 0 });
+        role.handler(SOCKET)?.data(packet(PacketType[event.type], makeZxid(event.acceptedEpoch, 0), info.take()));
+        return null;
+      }
+      case "ACKEPOCH": {
+        const data = Buffer.alloc(4);
+        data.writeInt32BE(event.currentEpoch);
+        role.handler(SOCKET)?.data(packet(PacketType.ACKEPOCH, event.lastZxid, data));
+        return null;
+      }
+      case "ACK":
+        role.handler(SOCKET)?.data(packet(PacketType.ACK, event.zxid));
+        return null;
+      case "REQUEST":
+      case "PING":
+      case "REVALIDATE":
+        role.handler(SOCKET)?.data(packet(PacketType[event.type], -1, Buffer.alloc(20)));
+        return null;
+      case "BAD_PACKET":
+        role.handler(SOCKET)?.data(packet(PacketType.DIFF, 0));
+        return null;
+      case "EPOCH_ANNOUNCED":
+        role.announceEpoch(event.epoch);
+        return null;
+      case "SYNCHRONIZE":
+        role.synchronize();
+        return null;
+      case "SERVING":
+        role.open(EPOCH);
+        return null;
+      case "HISTORY_SENT": {
+        const id = `${NAME}:history`;
+        while (this.#armed.delete(id)) role.timer(id);
+        return this.steps.length > 0 ? null : "it was sent in the same breath as the plan";
+      }
+      case "LEARNER_SILENT":
+        this.#test.nowMs += HANDLER_INIT_LIMIT_MS + 1;
+        role.tick(false);
+        return null;
+      case "LINK_CLOSED":
+        role.handler(SOCKET)?.closed(event.reason);
+        return null;
+    }
+  }
+
+  expected(effect: ChartEffect, chart: Reference): readonly string[] {
+    const { sid, kind } = chart.context as unknown as LearnerHandlerContext;
+    const about = { from: sid ?? -1, voter: kind === "participant" && sid !== null };
+    switch (effect.type) {
+      case "joined.tell":
+        return [told("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
+      case "epochAcked.tell":
+        return [told("EPOCH_ACKED", { ...about, currentEpoch: effect["currentEpoch"], lastZxid: effect["lastZxid"] })];
+      case "newLeaderAcked.tell":
+        return [told("NEWLEADER_ACKED", about)];
+      case "caughtUp.tell":
+        return ["asked LEARNER_CAUGHT_UP"];
+      case "left.tell":
+        return [told("LEARNER_LEFT", { from: about.from })];
+      case "history.send":
+        return [this.#plan(effect["learnerZxid"] as Zxid)];
+      case "packet.send":
+        return this.#sent(effect);
+      case "link.close":
+        return [`destroy ${SOCKET}`];
+      default:
+        return [];
+    }
+  }
+
+  /** The expected plan if the leader has no txns in memory: the same history, a longer one, or an unknown one. */
+  #plan(learnerZxid: Zxid): string {
+    if (learnerZxid === LAST) return `packet DIFF ${LAST} `;
+    return learnerZxid > LAST ? `packet TRUNC ${LAST} ` : `packet SNAP ${LAST} `;
+  }
+
+  #sent(effect: ChartEffect): string[] {
+    if (this.#raw) return [];
+    const zxid = effect["packet"] === "UPTODATE" ? -1 : makeZxid(effect["epoch"] as number, 0);
+    const data = { LEADERINFO: "00010000", NEWLEADER: Buffer.from(CONFIG).toString("hex"), UPTODATE: "01" };
+    return [`packet ${effect["packet"]} ${zxid} ${data[effect["packet"] as keyof typeof data]}`];
+  }
+
+  expectedHot(_handler: string, { type }: EventObject): readonly string[] {
+    const asked: Readonly<Record<string, string>> = { PING: "LEARNER_PING", REVALIDATE: "LEARNER_REVALIDATE" };
+    return [`asked ${asked[type] ?? type}`];
+  }
+}
+
+const nothing = (): void => {};
+const NO_LINKS = { connect: () => null, listen: nothing, unlisten: nothing };
+/** Serving clients is covered by other tests. */
+const PRIMARY = { proof: { pinged: nothing, progress: nothing }, closeLostSessions: nothing, tick: nothing };
+const NO_CLIENTS = { open: nothing, close: nothing, primary: () => PRIMARY } as unknown as RoleWorld["clients"];
+
+const told = (type: string, payload: object): string => `peer ${type} ${JSON.stringify(payload)}`;

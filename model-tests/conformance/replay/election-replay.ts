@@ -1,0 +1,175 @@
+/**
+ * Replays a run of MC4 with real election roles (ElectionRole with its ElectionChannels). After each step, phase, round
+ * and vote of every server and the messages in transit must be the same.
+ */
+import type { Vote } from "../../../spec/vocabulary.ts";
+import { ElectionDecoder } from "../../../src/common/protocol/quorum/notification.ts";
+import type { TraceStep } from "../../checker/trace.ts";
+import { changesOf } from "../../checker/trace-changes.ts";
+import { type ElectionModel, type ElectionState, voteText } from "../../models/election/election-model.ts";
+import { actionOf } from "../../models/election/election-world.ts";
+import { ballotText } from "./real-ballots.ts";
+import { RealVoter } from "./real-voter.ts";
+import type { ReplayedStep, ReplayResult } from "./zab-replay.ts";
+
+export class ElectionReplay {
+  readonly #model: ElectionModel;
+  /** null if the server does not run. */
+  readonly #voters: (RealVoter | null)[];
+  /** "1 3": the last message from server 1 to server 3 that has not been delivered. */
+  readonly #underWay = new Map<string, Buffer>();
+  /** Channels that are open, as "1 3" and "3 1". */
+  readonly #open = new Set<string>();
+
+  constructor(model: ElectionModel) {
+    this.#model = model;
+    const { voters, observers } = model.elects;
+    this.#voters = new Array<null>(voters + observers).fill(null);
+  }
+
+  run(trace: readonly TraceStep[]): ReplayResult {
+    const changes = changesOf(this.#model, trace);
+    const steps: ReplayedStep[] = [];
+    for (const [at, step] of trace.entries()) {
+      const state = this.#model.decode(step.words, undefined);
+      if (step.action === null) this.#begin(state);
+      const impossible = step.action === null ? null : this.#perform(step.action, state);
+      const differences = [...(impossible === null ? [] : [impossible]), ...this.#differences(state)];
+      if (step.action === null && differences.length === 0) continue;
+      const { text, facts } = changes[at - 1] ?? { text: "at the start", facts: [] };
+      steps.push({
+        text,
+        changed: facts.map(({ name, from, to }) => `${name} ${from} → ${to}`).join("; "),
+        differences,
+      });
+      if (differences.length > 0) return { steps, departedAt: Math.max(0, at - 1) };
+    }
+    return { steps, departedAt: null };
+  }
+
+  /** All running servers have started their election; then all channels opened. */
+  #begin(state: ElectionState): void {
+    const awake = state.servers.filter(({ phase }) => phase !== "idle").map(({ self }) => self as number);
+    for (const id of awake) this.#start(id, state);
+    for (const id of awake) for (const other of awake) if (other < id) this.#connect(id, other);
+  }
+
+  /** @returns why real servers cannot do this */
+  #perform(action: number, state: ElectionState): string | null {
+    const { kind, server, other } = actionOf(action);
+    const [id, peer] = [server + 1, other + 1];
+    const voter = this.#voters[server] ?? null;
+    if (kind === "Start") {
+      this.#hangUp(id);
+      this.#start(id, state);
+      return null;
+    }
+    if (voter === null) return `server ${id} does not run`;
+    const { currentEpoch, lastZxid } = state.historyOf(voterId(id));
+    switch (kind) {
+      case "Crash":
+        this.#voters[server] = null;
+        for (let from = 1; from <= this.#voters.length; from++) {
+          this.#underWay.delete(`${from} ${id}`);
+          if (this.#voters[from - 1] === null) this.#hangUp(id, from);
+        }
+        return null;
+      case "Connect":
+        this.#connect(Math.max(id, peer), Math.min(id, peer));
+        return null;
+      case "Break":
+        this.#hangUp(id, peer);
+        return null;
+      case "NoticeDown":
+        this.#hangUp(id, peer);
+        voter.lose(peer);
+        return null;
+      case "Deliver": {
+        const bytes = this.#underWay.get(`${peer} ${id}`);
+        if (bytes === undefined) return "nothing was said to it";
+        this.#underWay.delete(`${peer} ${id}`);
+        voter.hear(peer, bytes);
+        if (voter.outvoted && state.servers[server]?.phase === "looking") voter.look(lastZxid, currentEpoch);
+        return null;
+      }
+      case "Repeat":
+        return voter.fire("interval") ? null : "it has nothing to repeat";
+      case "EndWait":
+        return voter.fire("finalizeWait") ? null : "it does not wait";
+      case "LookAnew":
+        voter.look(lastZxid, currentEpoch);
+        return null;
+      case "Establish":
+        voter.established(currentEpoch);
+        return null;
+    }
+  }
+
+  #start(id: number, state: ElectionState): void {
+    const { voters, observers } = this.#model.elects;
+    const ids = Array.from({ length: voters + observers }, (_, i) => i + 1);
+    const electorate = { self: id, voters: ids.slice(0, voters), observers: ids.slice(voters) };
+    const voter = new RealVoter(electorate, (to, bytes) => {
+      // Copied, because a server writes many messages into one buffer.
+      if (this.#open.has(`${id} ${to}`)) this.#underWay.set(`${id} ${to}`, Buffer.from(bytes));
+    });
+    this.#voters[id - 1] = voter;
+    const { currentEpoch, lastZxid } = state.historyOf(voterId(id));
+    voter.look(lastZxid, currentEpoch);
+  }
+
+  #connect(larger: number, smaller: number): void {
+    this.#open.add(`${larger} ${smaller}`).add(`${smaller} ${larger}`);
+    this.#voters[larger - 1]?.reach(smaller);
+    this.#voters[smaller - 1]?.reached(larger);
+  }
+
+  /** Closes the channel between two servers, or all channels of one. */
+  #hangUp(id: number, peer: number | null = null): void {
+    for (let other = 1; other <= this.#voters.length; other++) {
+      if (peer !== null && other !== peer) continue;
+      for (const way of [`${id} ${other}`, `${other} ${id}`]) {
+        this.#open.delete(way);
+        this.#underWay.delete(way);
+      }
+    }
+  }
+
+  #differences(state: ElectionState): string[] {
+    const found: string[] = [];
+    const compare = (what: string, real: string, modelled: string): void => {
+      if (real !== modelled) found.push(`${what}: ${real}, not ${modelled}`);
+    };
+    for (const { self, phase, round, vote } of state.servers) {
+      const real = this.#voters[self - 1]?.ballot ?? null;
+      compare(
+        `server ${self}'s vote`,
+        real === null ? "down" : standing(real),
+        phase === "idle" ? "down" : standing({ phase, round, vote }),
+      );
+    }
+    const said = new Map(
+      this.#model.storyboard.channels(state).map(({ from, to, packets }) => [`${from + 1} ${to + 1}`, packets[0]]),
+    );
+    for (const way of new Set([...said.keys(), ...this.#underWay.keys()]))
+      compare(
+        `what is said from ${way.replace(" ", " to ")}`,
+        spoken(this.#underWay.get(way)),
+        said.get(way) ?? "nothing",
+      );
+    return found;
+  }
+}
+
+const voterId = (id: number) => id as Parameters<ElectionState["historyOf"]>[0];
+
+const standing = ({ phase, round, vote }: { phase: string; round: number; vote: Vote }): string =>
+  `${phase}, round ${round}, for ${voteText(vote)}`;
+
+function spoken(bytes: Buffer | undefined): string {
+  if (bytes === undefined) return "nothing";
+  const decoder = new ElectionDecoder("initiator");
+  decoder.push(bytes);
+  const message = decoder.next();
+  return message?.type === "NOTIFICATION" ? ballotText(message.notification) : "something that is no vote";
+}

@@ -1,0 +1,70 @@
+/**
+ * Tracks the txns that one server has logged, applied and made durable according to its trace, and checks their order.
+ */
+import { counterOf, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { ServerHeader } from "./format.ts";
+import type { Rule } from "./violation.ts";
+
+export type Refuse = (rule: Rule, found: string, expected: string) => never;
+
+export class Durable {
+  lastLogged: Zxid = NO_ZXID;
+  durable: Zxid = NO_ZXID;
+  lastApplied: Zxid = NO_ZXID;
+  /** The last zxid that the next role applies from the log of the previous one, whether committed or not. */
+  adopted: Zxid = NO_ZXID;
+  acceptedEpoch = -1;
+  currentEpoch = -1;
+  #recovered = false;
+  readonly #logsTxns: boolean;
+  readonly #refuse: Refuse;
+
+  constructor({ logsTxns = true }: Pick<ServerHeader, "logsTxns">, refuse: Refuse) {
+    this.#logsTxns = logsTxns;
+    this.#refuse = refuse;
+  }
+
+  /** Recovery, or a snapshot from the leader, has replaced log and tree. */
+  replaced(zxid: Zxid): void {
+    this.lastLogged = zxid;
+    this.durable = zxid;
+    this.lastApplied = zxid;
+    this.#recovered = true;
+  }
+
+  log(zxid: Zxid): void {
+    this.#follows("logged", this.lastLogged, zxid);
+    this.lastLogged = zxid;
+    if (!this.#logsTxns) this.durable = zxid;
+  }
+
+  apply(zxid: Zxid): void {
+    // After a start, the end of the log may remain unapplied until a role begins.
+    const isPaused = this.#recovered && zxid <= this.lastApplied && zxid <= this.adopted;
+    this.#recovered = false;
+    if (!isPaused) this.#follows("applied", this.lastApplied, zxid);
+    if (zxid > this.lastLogged) this.#refuse("zxid-order", `${formatZxid(zxid)} applied`, "a txn that was logged");
+    this.lastApplied = zxid;
+  }
+
+  appended(upTo: Zxid): void {
+    if (upTo > this.lastLogged) {
+      const logged = `at most ${formatZxid(this.lastLogged)}, the last that was logged`;
+      this.#refuse("zxid-order", `LOG_APPENDED up to ${formatZxid(upTo)}`, logged);
+    }
+    // The completion of a group that was pending when the log was replaced may still be reported.
+    if (upTo > this.durable) this.durable = upTo;
+  }
+
+  /** Whether everything that was logged is on disk. */
+  get quiet(): boolean {
+    return this.durable >= this.lastLogged;
+  }
+
+  #follows(what: string, last: Zxid, next: Zxid): void {
+    if (next === last + 1) return;
+    if (epochOf(next) > epochOf(last) && counterOf(next) === 1) return;
+    const first = `${formatZxid((last + 1) as Zxid)}, or the first of a later epoch`;
+    this.#refuse("zxid-order", `${formatZxid(next)} ${what} after ${formatZxid(last)}`, first);
+  }
+}

@@ -1,0 +1,445 @@
+/**
+ * One server during one step: production's `Peer` with its roles (src/server/replication) in an environment of plain data. A
+ * step loads a `ServerState`, executes an event, and stores the new state.
+ */
+
+import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
+import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../../src/common/assert.ts";
+import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../../src/common/protocol/txn.ts";
+import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import type { LeaderBroadcast, Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
+import type { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
+import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
+import type { Primary } from "../../../../src/server/replication/leader/primary.ts";
+import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
+import type { Peer } from "../../../../src/server/replication/peer.ts";
+import type { Leadership, RoleWorld } from "../../../../src/server/replication/role-world.ts";
+import type { WriteRequest } from "../../../../src/server/requests/upstream.ts";
+import type { ChartState } from "../../../checker/chart-machine.ts";
+import { StoredCharts } from "./chart-slot.ts";
+import { isChange } from "./configurations.ts";
+import type { Members } from "./members.ts";
+import type { LeaderLink, LearnerLink } from "./model-links.ts";
+import { socketOf } from "./model-links.ts";
+import type { ModelLog } from "./model-log.ts";
+import type { ModelState } from "./model-state.ts";
+import type { ServerOutput, Slot } from "./outputs.ts";
+import type { ZabParts } from "./parts.ts";
+import type {
+  LeaderState,
+  LearnerState,
+  MemberSetting,
+  ServerEvent,
+  ServerState,
+  StartingServer,
+} from "./server-state.ts";
+import { entriesOf, entryOf, fromLeader, fromLearner, type Packet, requestOf, txnOf, txnsOf } from "./values.ts";
+
+const COUNTERS = new ServerCounters(0);
+const nothing = (): void => {};
+const FORWARDER = { sid: 0 as ServerId } as LearnerHandler;
+
+export class Member {
+  readonly self: ServerId;
+  readonly parts: ZabParts;
+  readonly charts: StoredCharts;
+  readonly log: ModelLog;
+  readonly tree: ModelState;
+  readonly members: Members;
+  readonly peer: Peer;
+  readonly #outputs: ServerOutput[] = [];
+  readonly #learnerLinks: LearnerLink[] = [];
+  #stopped: boolean;
+
+  constructor(setting: MemberSetting, state: ServerState | StartingServer) {
+    const { parts, charts } = setting;
+    this.self = state.self;
+    this.parts = parts;
+    this.#stopped = state.stopped;
+    this.charts = new StoredCharts(
+      { peer: charts.peer, "learner-handler": charts.handler },
+      storedCharts(state),
+      (text) => this.alarm("Z10", text),
+    );
+    this.tree = new parts.State(new parts.CommittedLog(setting.committedLogLimit), state, this.charts);
+    this.log = new parts.Log(new parts.Disk(state.disk, charts.recovery), state, {
+      appended: (upTo) => this.peer.appended(upTo),
+      fact: (fact) => this.peer.fact(fact),
+      recovered: (found) => this.tree.recovered(found),
+      broken: () => this.#stop("I8", "the server finds a gap in its log, or epochs that contradict each other"),
+      tree: () => this.tree.tree,
+      lastProcessed: () => this.tree.lastProcessed,
+    });
+    this.members = new parts.Members(this, setting, state.members);
+    this.tree.applied = (txn) => {
+      if (isChange(txn)) this.members.changed(txn);
+    };
+    this.peer = new parts.Peer(this.#world());
+    this.#resume(state);
+  }
+
+  get state(): ServerState {
+    const { leader, learner } = this.peer.roles;
+    return {
+      self: this.self,
+      peer: this.charts.slot("peer").stored,
+      disk: this.log.disk.state,
+      ...this.tree.state,
+      ...this.log.state,
+      uncommitted: txnsOf(this.peer.uncommitted),
+      leader: leader === null ? null : this.#stored(leader.state),
+      learner: learner === null ? null : learnerState(learner.state),
+      members: this.members.state,
+      stopped: this.#stopped,
+    };
+  }
+
+  /** Whether the server leads in the broadcast phase without a quorum of followers, or without having a vote. */
+  get lacksQuorum(): boolean {
+    const { leader } = this.peer.roles;
+    return leader !== null && leader.broadcast !== null && (!leader.hasQuorum || this.members.leadsOthers);
+  }
+
+  /** Its ends of all connections, which a crash closes. */
+  get connections(): readonly ServerOutput[] {
+    const { learner } = this.peer.roles;
+    const up = learner === null ? [] : [(learner.connection.link as unknown as LeaderLink).closing];
+    return [...up, ...this.#learnerLinks.map((link) => link.closing)];
+  }
+
+  get outputs(): readonly ServerOutput[] {
+    return this.#outputs;
+  }
+
+  out(output: ServerOutput): void {
+    this.#outputs.push(output);
+  }
+
+  alarm(name: string, what: string): void {
+    this.out({ type: "alarm", text: `${name}: ${what}` });
+  }
+
+  /** Executes one event, and everything in the same turn. A failed assertion stops the server, as in production. */
+  run(event: ServerEvent): void {
+    try {
+      this.#handle(event);
+      this.#fireTimers();
+      for (const link of this.#learnerLinks) link.turnEnded();
+      this.log.flush();
+      // A settling server only waits for its disk, and sends nothing. Its writes are completed at once, since a crash
+      // during them has the same results as one in the step before.
+      while (this.peer.chart.matches("settling") && this.log.disk.busy) this.#finishOne();
+    } catch (error) {
+      this.#stop("Z10", error instanceof Error ? error.message : String(error));
+    }
+  }
+
+  #handle(event: ServerEvent): void {
+    const { chart, roles } = this.peer;
+    switch (event.type) {
+      case "START":
+        return chart.start();
+      case "ELECTED":
+        return chart.send({ type: "ELECTED", leader: event.leader });
+      case "OUTVOTED":
+        return this.peer.outvoted();
+      case "CONNECTED":
+        return chart.send({ type: "LEADER_CONNECTED" });
+      case "CONNECT_FAILED":
+        return this.#giveUpConnecting();
+      case "LEADER_GONE":
+        return void this.peer.leaderClosed("the leader closed the connection");
+      case "FROM_LEADER": {
+        if (event.packet.type !== "SNAPSHOT") return roles.learner?.connection.packet(fromLeader(event.packet));
+        this.tree.replace(event.packet.tree);
+        return chart.send({ type: "SNAPSHOT_RECEIVED", zxid: this.tree.lastProcessed });
+      }
+      case "ACCEPT":
+        return roles.leader?.accepted(this.#learnerLink(event.from, event.slot).asPacketLink, `s${event.from}`);
+      case "LEARNER_GONE":
+        return roles.leader?.handler(socketOf(event.from, event.slot))?.closed("closed");
+      case "FROM_LEARNER": {
+        const handler = roles.leader?.handler(socketOf(event.from, event.slot));
+        handler?.packet(fromLearner(event.packet, event.from));
+        return handler?.tellAcked();
+      }
+      case "LOG_SYNCED":
+        return this.log.synced(this.log.disk.logSynced());
+      case "APPEND_LOST":
+        return this.log.synced(this.log.disk.appendLost());
+      case "EPOCH_WRITTEN":
+        return this.log.epochWritten();
+      case "TRUNCATED":
+        return this.log.recover();
+      case "SNAPSHOT_STEP":
+        return this.log.snapshotStep();
+      case "PROPOSE":
+        // As if a learner had forwarded the request.
+        return chart.hot.REQUEST?.(FORWARDER, requestOf(event.value));
+      case "QUORUM_CHECK":
+        roles.leader?.tick(true);
+        return this.members.tick();
+      case "INIT_LIMIT": {
+        const [timer] = this.charts.slot("peer").stored.armed;
+        return timer === undefined ? undefined : chart.fire(`peer:${timer.id}`);
+      }
+      case "RENUMBERED":
+      case "CRASH":
+      case "WIPE":
+        assert(false, "What happens to a server from outside is no step of its own.");
+    }
+  }
+
+  /** The leader does not listen: all attempts fail, and the server looks for a leader again. */
+  #giveUpConnecting(): void {
+    const { chart } = this.peer;
+    while (chart.matches("following.discovery.connecting")) {
+      this.peer.leaderClosed("refused");
+      const [timer] = this.charts.slot("peer").stored.armed;
+      if (timer !== undefined) chart.fire(`peer:${timer.id}`);
+    }
+  }
+
+  /** Timers of transfers and admissions. The states between their slices are covered by the replay models. */
+  #fireTimers(): void {
+    const { due } = this.charts;
+    for (let id = due.shift(); id !== undefined; id = due.shift()) this.peer.roles.leader?.timer(id);
+    this.members.turnEnded();
+  }
+
+  #finishOne(): void {
+    const { writing, epochWrites, truncateTo } = this.log.disk.state;
+    if (writing.length > 0) this.#handle({ type: "LOG_SYNCED" });
+    else if (epochWrites.length > 0) this.#handle({ type: "EPOCH_WRITTEN" });
+    else if (truncateTo !== null) this.#handle({ type: "TRUNCATED" });
+    else this.#handle({ type: "SNAPSHOT_STEP" });
+    this.log.flush();
+  }
+
+  #stop(name: string, what: string): void {
+    this.alarm(name, what);
+    this.#stopped = true;
+  }
+
+  // --- the roles' world
+
+  #world(): RoleWorld {
+    const { members } = this;
+    return {
+      self: this.self,
+      get kind() {
+        return members.kind;
+      },
+      standalone: false,
+      servesObservers: false,
+      limits: {
+        tickTimeMs: 0,
+        initLimitMs: 0,
+        syncLimitMs: 0,
+        maxPacketBytes: 0,
+        learnerMemoryBytes: 2 ** 29,
+        readOnlyAfterMs: null,
+      },
+      get quorum() {
+        return members.quorum;
+      },
+      get configText() {
+        return members.text;
+      },
+      membership: members.forRoles,
+      log: this.log,
+      state: this.tree,
+      links: {
+        connect: (leader) => {
+          this.out({ type: "connect", leader });
+          return this.#leaderLink(leader).asPacketLink;
+        },
+        close: (link) => this.#closed(link as unknown as LeaderLink | LearnerLink),
+        listen: nothing,
+        unlisten: nothing,
+      },
+      clients: {
+        open: (upstream) => {
+          if (upstream.mode === "leader") this.#established();
+        },
+        suspend: nothing,
+        openReadOnly: nothing,
+        close: nothing,
+        synced: nothing,
+        revalidated: nothing,
+        renewed: nothing,
+        primary: (broadcast, leadership) => new ModelPrimary(this, broadcast, leadership) as unknown as Primary,
+      },
+      election: {
+        look: (zxid, currentEpoch) => this.out({ type: "looks", zxid, currentEpoch }),
+        established: (epoch) => this.out({ type: "serves", epoch }),
+      },
+      charts: this.charts,
+      parts: this.parts,
+      counters: COUNTERS,
+      // Among correct servers, there is no reason to report an error or to disconnect a learner because of an ack.
+      report: ({ level, message, data }) => {
+        if (level === "error" || data?.["reason"] === "ACK") this.alarm("Z10", `${message} (${data?.["reason"]})`);
+      },
+      tracer: null,
+      nowMs: () => 0,
+      treeReplaced: () => members.treeReplaced(),
+      exit: (_code, reason) => this.#stop("Z10", `the server stops: ${reason}`),
+    };
+  }
+
+  /** The initial history of the epoch is committed when a quorum has it on disk. */
+  #established(): void {
+    const epoch = epochOf(this.peer.roles.leader?.broadcast?.lastProposed as Zxid);
+    this.out({ type: "established", epoch });
+    this.committed();
+  }
+
+  committed(): void {
+    this.out({ type: "committed", history: this.tree.tree });
+  }
+
+  #leaderLink(leader: ServerId): LeaderLink {
+    return new this.parts.LeaderLink(leader, (packet) => {
+      this.#checkPromise(packet);
+      this.out({ type: "up", leader, packet });
+    });
+  }
+
+  #learnerLink(from: ServerId, slot: Slot): LearnerLink {
+    const link = new this.parts.LearnerLink(
+      from,
+      slot,
+      (packet) => {
+        this.#checkPromise(packet);
+        this.out({ type: "down", learner: from, slot, packet });
+      },
+      this.charts,
+    );
+    this.#learnerLinks.push(link);
+    return link;
+  }
+
+  #closed(link: LeaderLink | LearnerLink): void {
+    const at = this.#learnerLinks.indexOf(link as LearnerLink);
+    if (at !== -1) this.#learnerLinks.splice(at, 1);
+    this.out(link.closing);
+  }
+
+  /** I5, I6: the data that a packet acknowledges must be durable before it is sent. */
+  #checkPromise(packet: Packet): void {
+    if (packet.type !== "NEWLEADER" && packet.type !== "ACKEPOCH" && packet.type !== "ACK") return;
+    const { disk } = this.log;
+    const { acceptedEpoch, currentEpoch } = disk.state;
+    const { newEpoch } = this.peer.chart.context;
+    const durable = disk.peek() ?? [];
+    if (packet.type !== "ACK" && acceptedEpoch < newEpoch)
+      this.alarm("I5", `${packet.type} of ${newEpoch} before acceptedEpoch is on disk`);
+    if (packet.type !== "ACK") return;
+    const ofNewLeader = counterOf(packet.zxid) === 0;
+    if (ofNewLeader && currentEpoch < epochOf(packet.zxid))
+      this.alarm("I6", `ACK of NEWLEADER ${epochOf(packet.zxid)} before currentEpoch is on disk`);
+    if (lastZxid(durable) < (ofNewLeader ? this.tree.lastProcessed : packet.zxid))
+      this.alarm("I6", "ACK before what it acknowledges is on disk");
+  }
+
+  // --- a step's beginning and end
+
+  #resume({ leader, learner, uncommitted }: ServerState | StartingServer): void {
+    const { roles, chart } = this.peer;
+    this.peer.uncommitted = entriesOf(uncommitted);
+    if (leader !== null) {
+      roles.leader = new this.parts.LeaderRole(this.peer.world, chart);
+      roles.leader.resume({
+        learners: leader.learners.map(({ from, slot, highestAck, forwarded }) => {
+          return { link: this.#learnerLink(from, slot).asPacketLink, from: `s${from}`, highestAck, forwarded };
+        }),
+        broadcast: leader.broadcast && {
+          ...leader.broadcast,
+          outstanding: leader.broadcast.outstanding.map((txn) => proposalOf(txn[0], entryOf(txn))),
+        },
+      });
+    }
+    if (learner === null) return;
+    const { history, broadcast } = learner;
+    const link = this.#leaderLink(learner.leader).asPacketLink;
+    roles.learner = new this.parts.LearnerRole(link, this.peer.world, chart);
+    roles.learner.resume({
+      link,
+      history: history && { ...history, waiting: entriesOf(history.waiting) },
+      broadcast: broadcast && { ...broadcast, proposals: entriesOf(broadcast.proposals) },
+    });
+  }
+
+  #stored({ learners, broadcast }: LeaderRole["state"]): LeaderState {
+    const links = learners.map(({ link, highestAck, forwarded }) => {
+      const { from, slot, socket } = link as unknown as LearnerLink;
+      return { from, slot, chart: this.charts.slot(`learner.${socket}`).stored, forwarded, highestAck };
+    });
+    return {
+      learners: links.sort((a, b) => a.from - b.from || a.slot - b.slot),
+      broadcast: broadcast && {
+        ...broadcast,
+        outstanding: txnsOf(broadcast.outstanding),
+        // The order in which servers first acknowledged does not matter.
+        ackedUpTo: [...broadcast.ackedUpTo].sort(([a], [b]) => a - b),
+      },
+    };
+  }
+}
+
+function learnerState({ link, history, broadcast }: LearnerRole["state"]): LearnerState {
+  return {
+    leader: (link as unknown as LeaderLink).leader,
+    history: history && { ...history, waiting: txnsOf(history.waiting) },
+    broadcast: broadcast && { ...broadcast, proposals: txnsOf(broadcast.proposals) },
+  };
+}
+
+function storedCharts({ peer, leader }: ServerState | StartingServer): Map<string, ChartState> {
+  const charts = new Map<string, ChartState>();
+  if (peer !== null) charts.set("peer", peer);
+  for (const { from, slot, chart } of leader?.learners ?? []) charts.set(`learner.${socketOf(from, slot)}`, chart);
+  return charts;
+}
+
+/** The cores only read the type of a txn, and no clock. */
+const WRITE = { type: OpCode.setData } as Txn;
+const RECONFIG = { type: OpCode.reconfig } as Txn;
+const proposalOf = (zxid: Zxid, entry: Buffer): Proposal => {
+  return { zxid, entry, txn: isChange(txnOf(zxid, entry)) ? RECONFIG : WRITE, proposedAtMs: 0 };
+};
+
+/**
+ * Replaces Primary (src/server/replication), which turns requests into proposals. It has no sessions; a request is a number.
+ */
+class ModelPrimary {
+  readonly mode = "leader";
+  readonly proof = { pinged: nothing, progress: nothing };
+  readonly closeLostSessions = nothing;
+  readonly tick = nothing;
+  readonly #member: Member;
+  readonly #broadcast: LeaderBroadcast;
+  readonly #leadership: Leadership;
+
+  constructor(member: Member, broadcast: LeaderBroadcast, leadership: Leadership) {
+    this.#member = member;
+    this.#broadcast = broadcast;
+    this.#leadership = leadership;
+  }
+
+  submit({ cxid: value }: WriteRequest): void {
+    if (this.#broadcast.exhausted) return this.#leadership.exhausted();
+    const zxid = this.#broadcast.nextZxid();
+    if (!this.#member.members.mayPropose([zxid, value])) return;
+    this.#member.out({ type: "broadcast", txn: [zxid, value] });
+    this.#broadcast.propose(proposalOf(zxid, entryOf([zxid, value])));
+  }
+
+  deliver({ zxid, entry }: Proposal): void {
+    this.#member.tree.deliver(zxid, entry);
+    this.#member.committed();
+  }
+}

@@ -1,0 +1,185 @@
+/** What a server knows of the members of its ensemble. */
+
+import type { Txn } from "../../../../spec/invariants/zab-view.ts";
+import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
+import type { LearnerKind, Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../../src/common/assert.ts";
+import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
+import type {
+  EnsembleMembership,
+  MembershipState,
+} from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import type {
+  LiveReconfiguration,
+  LiveReconfigurationOptions,
+} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import { type RoleMembership, SAME_LIST } from "../../../../src/server/replication/role-world.ts";
+import { isChange, lastChange, listOf, textOfChange, votersOfChange } from "./configurations.ts";
+import type { Member } from "./member.ts";
+import type { MemberSetting } from "./server-state.ts";
+import { txnsOf } from "./values.ts";
+
+const nothing = (): void => {};
+
+export interface Members {
+  /** To be stored between two steps; null if the members never change. */
+  readonly state: MembershipState | null;
+  readonly kind: LearnerKind;
+  readonly quorum: QuorumConfig;
+  /** Text of the list for NEWLEADER. */
+  readonly text: string;
+  readonly forRoles: RoleMembership;
+  /** Whether this server leads although its list lacks it. */
+  readonly leadsOthers: boolean;
+  treeReplaced(): void;
+  /** A change was applied to the tree. */
+  changed(txn: Txn): void;
+  /** A client wants this txn, which would be the next one. @returns whether it may be proposed */
+  mayPropose(txn: Txn): boolean;
+  tick(): void;
+  /** The end of a turn: timers without a delay. */
+  turnEnded(): void;
+}
+
+/** An ensemble whose list is the same on all servers and never changes. */
+export class SameMembers implements Members {
+  readonly state = null;
+  readonly kind = "participant";
+  readonly quorum: QuorumConfig;
+  readonly text = "";
+  readonly forRoles = SAME_LIST;
+  readonly leadsOthers = false;
+  readonly treeReplaced = nothing;
+  readonly changed = nothing;
+  readonly tick = nothing;
+  readonly turnEnded = nothing;
+
+  constructor(_member: Member, { quorum }: MemberSetting, _state: MembershipState | null) {
+    this.quorum = quorum;
+  }
+
+  mayPropose(): boolean {
+    return true;
+  }
+}
+
+/** Production's lists and their changes. Every server's zoo.cfg names all servers of the model. */
+export class ChangingMembers implements Members {
+  readonly #member: Member;
+  readonly #lists: EnsembleMembership;
+  readonly #live: LiveReconfiguration;
+  readonly #replica: LiveReconfigurationOptions["replica"];
+  #isDue = false;
+
+  constructor(member: Member, { quorum, parts }: MemberSetting, state: MembershipState | null) {
+    this.#member = member;
+    this.#lists = new parts.EnsembleMembership(
+      listOf(quorum.voters, 0),
+      (decides) => this.#live.decidedBy(decides),
+      new parts.DecidingLists(),
+    );
+    if (state !== null) this.#lists.resume(state);
+    const database = {
+      get configText() {
+        const change = lastChange(member.tree.tree);
+        return change === undefined ? null : textOfChange(change);
+      },
+      // Every list that serves comes from a txn, so there is nothing to add to the tree.
+      setConfigText: nothing,
+    };
+    this.#replica = { database, reconfigured: nothing };
+    this.#live = new parts.LiveReconfiguration({
+      config: {
+        serverId: member.self,
+        peerType: "participant",
+        standalone: false,
+        standaloneEnabled: false,
+        reconfigEnabled: true,
+        multiAddressEnabled: false,
+        extendedTypesEnabled: false,
+        dataDir: "",
+      },
+      storage: { writeNote: (epoch, note) => member.log.writeNote(epoch, note) },
+      replica: this.#replica,
+      environment: { wallMs: () => 0 },
+      report: nothing,
+      membership: this.#lists,
+      membershipChanged: nothing,
+      member: {
+        get peer() {
+          return member.peer.chart;
+        },
+        get roles() {
+          return member.peer.roles;
+        },
+        get appliesUncommitted() {
+          return member.peer.uncommitted.length > 0;
+        },
+        get uncommittedList() {
+          const change = lastChange(txnsOf(member.peer.uncommitted));
+          return change === undefined ? null : textOfChange(change);
+        },
+        election: null,
+        ports: { update: nothing },
+      },
+      timer: () => {
+        this.#isDue = true;
+      },
+    });
+  }
+
+  get state(): MembershipState {
+    return this.#lists.state;
+  }
+
+  get kind(): LearnerKind {
+    return this.#live.kind;
+  }
+
+  get quorum(): QuorumConfig {
+    return this.#lists.quorum;
+  }
+
+  get text(): string {
+    return this.#lists.newLeaderText;
+  }
+
+  get forRoles(): RoleMembership {
+    return this.#live.forRoles;
+  }
+
+  get leadsOthers(): boolean {
+    const { self, peer } = this.#member;
+    return peer.roles.leader?.primary != null && !isVoter(this.quorum, self);
+  }
+
+  treeReplaced(): void {
+    this.#live.treeReplaced();
+  }
+
+  changed(txn: Txn): void {
+    this.#replica.reconfigured(textOfChange(txn));
+  }
+
+  mayPropose(txn: Txn): boolean {
+    if (this.#live.isRemoved) return false;
+    if (!isChange(txn)) return true;
+    const { reconfigure, reconfigProposed } = this.#live.forPrimary;
+    const newMembers = membershipText(listOf(votersOfChange(txn), 0));
+    const ask = { joiningServers: null, leavingServers: null, newMembers, curConfigId: -1 };
+    const list = reconfigure(ask, txn[0] as Zxid, true);
+    if (typeof list !== "string") return false;
+    assert(list === textOfChange(txn), "The txn contains the list that production proposes.");
+    reconfigProposed(list);
+    return true;
+  }
+
+  tick(): void {
+    this.#live.tick();
+  }
+
+  turnEnded(): void {
+    if (this.#isDue) this.#live.changeRole();
+    this.#isDue = false;
+  }
+}

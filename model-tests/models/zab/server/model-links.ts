@@ -1,0 +1,140 @@
+/** The two ends of a link between servers (PacketLink in src/server/replication); packets are plain values of the model. */
+
+import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import type { PacketLink } from "../../../../src/server/replication/packet-link.ts";
+import type { StoredCharts } from "./chart-slot.ts";
+import type { Slot } from "./outputs.ts";
+import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
+
+/** Common base of all links in the model; they have no delays. */
+abstract class ModelLink {
+  readonly socket: number;
+  lastHeardMs = 0;
+  readonly congested = false;
+  readonly traced = null;
+  /** Packets always arrive complete. */
+  readonly incoming = { limit: 0 };
+
+  constructor(socket: number) {
+    this.socket = socket;
+  }
+
+  abstract send(type: number, zxid: Zxid, data?: Buffer | null): void;
+  abstract get closing(): object;
+
+  /** With the type that the roles expect. */
+  get asPacketLink(): PacketLink {
+    return this as unknown as PacketLink;
+  }
+}
+
+/** The learner's end. */
+export class LeaderLink extends ModelLink {
+  readonly leader: ServerId;
+  readonly #out: (packet: UpPacket) => void;
+
+  constructor(leader: ServerId, out: (packet: UpPacket) => void) {
+    super(leader);
+    this.leader = leader;
+    this.#out = out;
+  }
+
+  send(type: number, zxid: Zxid, data: Buffer | null = null): void {
+    if (type === PacketType.FOLLOWERINFO) this.#out({ type: "FOLLOWERINFO", acceptedEpoch: epochOf(zxid) });
+    else if (type === PacketType.ACK) this.#out({ type: "ACK", zxid });
+    else if (type === PacketType.ACKEPOCH)
+      this.#out({ type: "ACKEPOCH", currentEpoch: (data as Buffer).readInt32BE(), lastZxid: zxid });
+  }
+
+  get closing() {
+    return { type: "learnerCloses", leader: this.leader } as const;
+  }
+}
+
+/** Socket number of a leader's link. A server can have two links to it, an old one and a new one. */
+export const socketOf = (from: ServerId, slot: Slot): number => from * 2 + slot;
+
+/** The leader's end. */
+export class LearnerLink extends ModelLink {
+  readonly from: ServerId;
+  readonly slot: Slot;
+  readonly #out: (packet: DownPacket) => void;
+  readonly #charts: StoredCharts;
+  /** Live packets wait until the snapshot before them was sent (`release`). */
+  #held: DownPacket[] | null = null;
+
+  constructor(from: ServerId, slot: Slot, out: (packet: DownPacket) => void, charts: StoredCharts) {
+    super(socketOf(from, slot));
+    this.#charts = charts;
+    this.from = from;
+    this.slot = slot;
+    this.#out = out;
+  }
+
+  send(type: number, zxid: Zxid, data: Buffer | null = null): void {
+    // Pings only matter for timeouts, which the model does not measure.
+    if (type === PacketType.PING) return;
+    const packet = downPacket(type, zxid, data);
+    if (this.#held === null) this.put(packet);
+    else this.#held.push(packet);
+  }
+
+  sendBulk(type: number, zxid: Zxid, data: Buffer | null = null): void {
+    this.put(downPacket(type, zxid, data));
+  }
+
+  sendRaw(bytes: Buffer): void {
+    const tree = treeOf(bytes);
+    if (tree !== undefined) this.put({ type: "SNAPSHOT", tree });
+  }
+
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  release(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const packet of held) this.put(packet);
+  }
+
+  protected put(packet: DownPacket): void {
+    this.#out(packet);
+  }
+
+  /** The chart of the learner's handler, for variants that depend on its state. */
+  protected get chart(): { matches(path: string): boolean } {
+    return this.#charts.slot(`learner.${this.socket}`);
+  }
+
+  /** Packets are sent at once, so nothing is left to do at the end of a turn. */
+  turnEnded(): void {}
+
+  get closing() {
+    return { type: "leaderCloses", learner: this.from, slot: this.slot } as const;
+  }
+}
+
+function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
+  switch (type) {
+    case PacketType.PROPOSAL:
+      return { type: "PROPOSAL", txn: txnOf(zxid, data as Buffer) };
+    case PacketType.COMMIT:
+    // The leader that it names is ignored by the learner.
+    case PacketType.COMMITANDACTIVATE:
+      return { type: "COMMIT", zxid };
+    case PacketType.DIFF:
+      return { type: "DIFF", zxid };
+    case PacketType.TRUNC:
+      return { type: "TRUNC", zxid };
+    case PacketType.LEADERINFO:
+      return { type: "LEADERINFO", epoch: epochOf(zxid) };
+    case PacketType.NEWLEADER:
+      return { type: "NEWLEADER", epoch: epochOf(zxid), list: String(data ?? "") };
+    case PacketType.UPTODATE:
+      return { type: "UPTODATE" };
+    default:
+      return { type: "SNAP", zxid };
+  }
+}

@@ -1,0 +1,126 @@
+/** The log as the roles use it (Storage in src/server/persistence), on the model's disk. */
+
+import type { History } from "../../../../spec/invariants/zab-view.ts";
+import type { Epoch, Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../../src/common/assert.ts";
+import type { EpochKind, LogReading, LogVisitor, RareFact } from "../../../../src/server/persistence/storage-facts.ts";
+import type { RoleLog } from "../../../../src/server/replication/role-world.ts";
+import type { ModelDisk, Recovered } from "./model-disk.ts";
+import { entryOf } from "./values.ts";
+
+export interface LogState {
+  readonly lastLogged: Zxid;
+  readonly durableUpTo: Zxid;
+}
+
+export interface ModelLogOptions {
+  appended(upTo: Zxid): void;
+  fact(fact: RareFact): void;
+  /** The tree has been loaded from the disk. */
+  recovered(found: Recovered): void;
+  /** The disk's content cannot result from a crash. */
+  broken(): void;
+  /** The tree in memory, which a snapshot contains. */
+  tree(): History;
+  lastProcessed(): Zxid;
+}
+
+const READING: LogReading = { resume: () => {}, cancel: () => {} };
+
+export class ModelLog implements RoleLog {
+  readonly logsTxns = true;
+  readonly disk: ModelDisk;
+  readonly #options: ModelLogOptions;
+  #lastLogged: Zxid;
+  #durableUpTo: Zxid;
+
+  constructor(disk: ModelDisk, { lastLogged, durableUpTo }: LogState, options: ModelLogOptions) {
+    this.disk = disk;
+    this.#options = options;
+    this.#lastLogged = lastLogged;
+    this.#durableUpTo = durableUpTo;
+  }
+
+  get state(): LogState {
+    return { lastLogged: this.#lastLogged, durableUpTo: this.#durableUpTo };
+  }
+
+  get isQuiet(): boolean {
+    const { epochWrites, truncateTo } = this.disk.state;
+    return epochWrites.length === 0 && truncateTo === null && this.isWritten;
+  }
+
+  protected get isWritten(): boolean {
+    return this.#durableUpTo >= this.#lastLogged;
+  }
+
+  append(zxid: Zxid, entry: Buffer): void {
+    assert(zxid > this.#lastLogged, "The log only grows.");
+    this.#lastLogged = zxid;
+    this.disk.append([zxid, entry[0] as number]);
+  }
+
+  flush(): void {
+    this.disk.flush();
+  }
+
+  writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
+    this.disk.writeEpoch(kind, epoch, note);
+  }
+
+  writeNote(currentEpoch: Epoch, note: string | null): void {
+    this.disk.writeEpoch("note", currentEpoch, note);
+  }
+
+  markCommitted(): void {}
+
+  truncate(zxid: Zxid): void {
+    this.disk.truncate(zxid);
+  }
+
+  /** The tree in memory came from a leader. */
+  snapshot(): void {
+    this.#restart(this.#options.lastProcessed());
+    this.disk.replaceHistory(this.#options.tree());
+  }
+
+  recover(): void {
+    const { truncateTo, acceptedEpoch } = this.disk.state;
+    const found = this.disk.recover();
+    if (found === null) return this.#options.broken();
+    const { lastZxid } = found.fact;
+    this.#restart(lastZxid);
+    this.#options.recovered(found);
+    const { currentEpoch, note } = this.disk.state;
+    const epochs = { acceptedEpoch, currentEpoch, ...(note === null ? {} : { note }) };
+    this.#options.fact({ type: "RECOVERED", lastZxid, ...epochs, truncatedTo: truncateTo });
+  }
+
+  readLog(from: Zxid, to: Zxid, visitor: LogVisitor): LogReading {
+    const { txns, complete } = this.disk.stretch(from, to);
+    if (txns.every((txn) => visitor.entry(txn[0], entryOf(txn)))) visitor.end(complete ? "complete" : "missing");
+    return READING;
+  }
+
+  // --- answers of the disk
+
+  synced(upTo: Zxid): void {
+    this.#durableUpTo = upTo;
+    this.#options.appended(upTo);
+  }
+
+  epochWritten(): void {
+    const [kind, epoch] = this.disk.epochWritten();
+    this.#options.fact(kind === "note" ? { type: "NOTE_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch });
+  }
+
+  snapshotStep(): void {
+    const zxid = this.disk.snapshotStep();
+    if (zxid !== null) this.#options.fact({ type: "SNAPSHOT_TAKEN", reason: "sync", zxid });
+  }
+
+  #restart(zxid: Zxid): void {
+    this.#lastLogged = zxid;
+    this.#durableUpTo = zxid;
+  }
+}

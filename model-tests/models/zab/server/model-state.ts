@@ -1,0 +1,103 @@
+/** The roles' replicated state (Replica in src/server/replication); the list of applied txns represents the tree. */
+
+import { type History, lastZxid, type Txn } from "../../../../spec/invariants/zab-view.ts";
+import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../../src/common/assert.ts";
+import type { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
+import type { SnapshotSlices } from "../../../../src/server/replication/leader/history-sender.ts";
+import type { SnapshotSink } from "../../../../src/server/replication/learner/leader-connection.ts";
+import type { RoleState } from "../../../../src/server/replication/role-world.ts";
+import type { StoredCharts } from "./chart-slot.ts";
+import type { Recovered } from "./model-disk.ts";
+import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
+
+export interface TreeState {
+  /** Applied txns; empty while a leader's snapshot replaces them. */
+  readonly tree: History;
+  readonly window: History;
+  /** Zxid of an empty tree: zero, or NO_ZXID on a disk that has lost everything. */
+  readonly emptyAt: Zxid;
+}
+
+/** A leader's snapshot arrives as a single packet: see `Member`. */
+const NO_SINK: SnapshotSink = { push: () => {}, done: false, rest: () => Buffer.alloc(0) };
+
+export class ModelState implements RoleState {
+  readonly committedLog: CommittedLog;
+  readonly mostLogBytes = 0;
+  protected readonly charts: StoredCharts;
+  /** Called for each txn after it was applied. */
+  applied: (txn: Txn) => void = () => {};
+  tree: History;
+  #emptyAt: Zxid;
+
+  /** `charts`: for variants that depend on the phase. */
+  constructor(committedLog: CommittedLog, { tree, window, emptyAt }: TreeState, charts: StoredCharts) {
+    this.committedLog = committedLog;
+    this.charts = charts;
+    for (const txn of window) committedLog.add(txn[0], entryOf(txn));
+    this.tree = tree;
+    this.#emptyAt = emptyAt;
+  }
+
+  get state(): TreeState {
+    return { tree: this.tree, window: txnsOf(this.committedLog.after(-1 as Zxid)), emptyAt: this.#emptyAt };
+  }
+
+  get lastProcessed(): Zxid {
+    return this.tree.length === 0 ? this.#emptyAt : lastZxid(this.tree);
+  }
+
+  keep(_zxid: Zxid, entry: Buffer): Buffer {
+    return entry;
+  }
+
+  exact(): void {}
+
+  deliver(zxid: Zxid, entry: Buffer): void {
+    this.apply(txnOf(zxid, entry));
+  }
+
+  protected apply(txn: Txn): void {
+    assert(txn[0] > this.lastProcessed, "Commits come in zxid order, each once.");
+    this.tree = [...this.tree, txn];
+    this.committedLog.add(txn[0], entryOf(txn));
+    this.applied(txn);
+  }
+
+  protected get sentTree(): History {
+    return this.tree;
+  }
+
+  slices(): SnapshotSlices {
+    let bytes: Buffer | null = snapshotBytes(this.sentTree);
+    return {
+      next: () => {
+        const slice = bytes;
+        bytes = null;
+        return slice;
+      },
+      close: () => {},
+    };
+  }
+
+  receive(): SnapshotSink {
+    this.tree = [];
+    return NO_SINK;
+  }
+
+  received(): void {}
+
+  /** Called when the whole snapshot has arrived. */
+  replace(tree: History): void {
+    this.tree = tree;
+    this.#emptyAt = ZERO_ZXID;
+  }
+
+  recovered({ tree, fact, replayed }: Recovered): void {
+    this.tree = tree;
+    if (tree.length === 0) this.#emptyAt = fact.lastZxid;
+    this.committedLog.clear();
+    for (const txn of replayed) this.committedLog.add(txn[0], entryOf(txn));
+  }
+}

@@ -1,0 +1,182 @@
+/** A server as a memoised part of the model: its local states are interned, and each of its steps is computed once. */
+
+import type { History } from "../../../../spec/invariants/zab-view.ts";
+import type { PeerContext } from "../../../../spec/peer/setup.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
+import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
+import { hashText } from "../../../checker/fingerprint.ts";
+import { LocalMachine } from "../../../checker/memo.ts";
+import { type DiskState, WIPED_DISK } from "./model-disk.ts";
+import type { ServerOutput } from "./outputs.ts";
+import type { ZabParts } from "./parts.ts";
+import type {
+  LeaderState,
+  LearnerLinkState,
+  MemberSetting,
+  ServerEvent,
+  ServerState,
+  StartingServer,
+} from "./server-state.ts";
+
+export interface ServerMachineOptions {
+  readonly parts: ZabParts;
+  readonly quorum: QuorumConfig;
+  readonly committedLogLimit: number;
+}
+
+export class ServerMachine {
+  readonly setting: MemberSetting;
+  readonly machine: LocalMachine<ServerState, ServerEvent, ServerOutput>;
+
+  constructor({ parts, quorum, committedLogLimit }: ServerMachineOptions) {
+    const charts = {
+      peer: new ChartMachine(parts.peer),
+      handler: new ChartMachine(parts.handler),
+      recovery: new ChartMachine(parts.recovery),
+    } as MemberSetting["charts"];
+    this.setting = { parts, charts, quorum, committedLogLimit };
+    this.machine = new LocalMachine({
+      name: "servers",
+      snapshotKey: serverKey,
+      eventKey: JSON.stringify,
+      step: (state, event) => this.#step(state, event),
+    });
+  }
+
+  /** Id of a server that has just started with this disk. */
+  started(self: ServerId, disk: DiskState): number {
+    return this.machine.snapshots.intern(this.#start(self, disk).next);
+  }
+
+  #step(state: ServerState, event: ServerEvent): { next: ServerState; outputs: readonly ServerOutput[] } {
+    const { Member, Disk } = this.setting.parts;
+    if (event.type === "CRASH" || event.type === "WIPE") {
+      const { connections } = new Member(this.setting, state);
+      const disk = new Disk(event.type === "WIPE" ? WIPED_DISK : state.disk, this.setting.charts.recovery);
+      if (event.type === "CRASH") disk.crash(event.kept);
+      const { next, outputs } = this.#start(state.self, disk.state);
+      // The server takes part in elections again only after its restart, which is a separate step.
+      const heard = outputs.filter(({ type }) => type !== "looks");
+      return { next, outputs: [...connections, ...heard, { type: "dies" }] };
+    }
+    if (event.type === "RENUMBERED") return { next: renumbered(state, event.from), outputs: [] };
+    return this.#run(state, event);
+  }
+
+  #start(self: ServerId, disk: DiskState) {
+    return this.#run({ ...BLANK, self, disk }, { type: "START" });
+  }
+
+  #run(state: ServerState | StartingServer, event: ServerEvent) {
+    const member = new this.setting.parts.Member(this.setting, state);
+    member.run(event);
+    return { next: this.#tidied(withoutDeadMemory(member.state, member.peer.chart.state)), outputs: member.outputs };
+  }
+
+  /** Uses the charts' states from the pools, which are compared by identity instead of content. */
+  #tidied(state: ServerState): ServerState {
+    const { peer, handler } = this.setting.charts;
+    const { leader } = state;
+    const learners = leader?.learners.map((learner) => ({ ...learner, chart: handler.own(learner.chart) }));
+    return {
+      ...state,
+      peer: peer.own(state.peer),
+      leader: leader === null ? null : { ...leader, learners: learners ?? [] },
+    };
+  }
+}
+
+const NOTHING: History = [];
+
+const BLANK: Omit<StartingServer, "self" | "disk"> = {
+  peer: null,
+  tree: NOTHING,
+  window: NOTHING,
+  emptyAt: ZERO_ZXID,
+  lastLogged: NO_ZXID,
+  durableUpTo: NO_ZXID,
+  uncommitted: NOTHING,
+  leader: null,
+  learner: null,
+  members: null,
+  stopped: false,
+};
+
+/** The older of two connections has ended, and the remaining one moves to the first slot: see links.ts. */
+function renumbered(state: ServerState, from: ServerId): ServerState {
+  const { leader } = state;
+  if (leader === null) return state;
+  const learners = leader.learners.map((learner) =>
+    learner.from === from ? { ...learner, slot: 0 as const } : learner,
+  );
+  return { ...state, leader: { ...leader, learners } };
+}
+
+/** Removes data that no later step reads, and sorts sets, so that equivalent states compare as equal:
+ * - the servers that joined and acknowledged are only needed while waiting for a quorum of them;
+ * - how far a learner has acknowledged matters only beyond the committed txns;
+ * - a learner's last zxid is only needed when its history is sent, and its acks before UPTODATE only until it is
+ *   synchronized.
+ */
+function withoutDeadMemory(state: ServerState, path: string): ServerState {
+  const context = state.peer.context as PeerContext;
+  const peer: ChartState = {
+    ...state.peer,
+    context: {
+      ...context,
+      joined: path === "leading.discovery.awaitingFollowers" ? [...context.joined].sort() : [],
+      epochAcked: path === "leading.discovery.awaitingEpochAcks" ? [...context.epochAcked].sort() : [],
+      synced: path === "leading.synchronization" ? [...context.synced].sort() : [],
+    },
+  };
+  const { leader } = state;
+  return {
+    ...state,
+    peer,
+    leader:
+      leader === null
+        ? null
+        : {
+            ...leader,
+            learners: leader.learners.map(withoutDeadAcks),
+            broadcast: leader.broadcast === null ? null : withoutOldAcks(leader.broadcast),
+          },
+  };
+}
+
+function withoutOldAcks(broadcast: NonNullable<LeaderState["broadcast"]>): LeaderState["broadcast"] {
+  const { ackedUpTo, lastCommitted } = broadcast;
+  return { ...broadcast, ackedUpTo: ackedUpTo.filter(([, zxid]) => zxid > lastCommitted) };
+}
+
+function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
+  const waiting = learner.chart.value === "awaitingSynchronization";
+  const streaming = learner.chart.value === "streaming";
+  const context = learner.chart.context as { readonly learnerZxid: number };
+  return {
+    ...learner,
+    chart: waiting ? learner.chart : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID } },
+    highestAck: streaming ? NO_ZXID : learner.highestAck,
+  };
+}
+
+/** Charts are represented by hashes, since they are long and there are few different ones. */
+function serverKey(state: ServerState): string {
+  const { peer, leader, ...rest } = state;
+  const learners = leader?.learners.map((learner) => ({ ...learner, chart: chartHash(learner.chart) }));
+  return JSON.stringify([rest, chartHash(peer), leader === null ? null : { ...leader, learners }]);
+}
+
+const LO = new Int32Array(1);
+const HI = new Int32Array(1);
+const hashes = new WeakMap<ChartState, string>();
+
+function chartHash(chart: ChartState): string {
+  const known = hashes.get(chart);
+  if (known !== undefined) return known;
+  hashText(JSON.stringify(chart), LO, HI, 0);
+  const hash = `${LO[0]}.${HI[0]}`;
+  hashes.set(chart, hash);
+  return hash;
+}

@@ -1,0 +1,91 @@
+/** State of a server between two steps of the model, and the events that can happen to it. */
+
+import type { LearnerHandlerEffect, learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type { History } from "../../../../spec/invariants/zab-view.ts";
+import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
+import type { PeerEffect } from "../../../../spec/peer/setup.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
+import type { LeaderBroadcastState } from "../../../../src/server/replication/leader/leader-broadcast.ts";
+import type { LearnerBroadcastState } from "../../../../src/server/replication/learner/learner-broadcast.ts";
+import type { LearnerHistoryState } from "../../../../src/server/replication/learner/learner-history.ts";
+import type { MembershipState } from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import type { ChartMachine, ChartState } from "../../../checker/chart-machine.ts";
+import type { DiskState, RecoveryChart } from "./model-disk.ts";
+import type { LogState } from "./model-log.ts";
+import type { TreeState } from "./model-state.ts";
+import type { Slot } from "./outputs.ts";
+import type { ZabParts } from "./parts.ts";
+import type { DownPacket, UpPacket } from "./values.ts";
+
+/**
+ * The states of the roles (src/server/replication), with txns instead of entries, and links identified by the server at the
+ * other end.
+ */
+export interface LeaderState {
+  /** By server and slot. */
+  readonly learners: readonly LearnerLinkState[];
+  readonly broadcast: (Omit<LeaderBroadcastState, "outstanding"> & { readonly outstanding: History }) | null;
+}
+
+export interface LearnerLinkState {
+  readonly from: ServerId;
+  readonly slot: Slot;
+  readonly chart: ChartState;
+  readonly forwarded: boolean;
+  readonly highestAck: Zxid;
+}
+
+export interface LearnerState {
+  readonly leader: ServerId;
+  readonly history: (Omit<LearnerHistoryState, "waiting"> & { readonly waiting: History }) | null;
+  readonly broadcast: (Omit<LearnerBroadcastState, "proposals"> & { readonly proposals: History }) | null;
+}
+
+export interface ServerState extends TreeState, LogState {
+  readonly self: ServerId;
+  readonly peer: ChartState;
+  readonly disk: DiskState;
+  readonly uncommitted: History;
+  readonly leader: LeaderState | null;
+  readonly learner: LearnerState | null;
+  /** The server lists that it knows; null if they never change. */
+  readonly members: MembershipState | null;
+  /** The server has stopped because of a violation. */
+  readonly stopped: boolean;
+}
+
+/** The chart does not exist before the first step. */
+export type StartingServer = Omit<ServerState, "peer"> & { readonly peer: null };
+
+/** The events that can happen to a server. */
+export type ServerEvent =
+  | { readonly type: "START" }
+  | { readonly type: "ELECTED"; readonly leader: ServerId }
+  | { readonly type: "OUTVOTED" }
+  | { readonly type: "CONNECTED" | "CONNECT_FAILED" | "LEADER_GONE" }
+  | { readonly type: "ACCEPT" | "LEARNER_GONE"; readonly from: ServerId; readonly slot: Slot }
+  /** The learner's connection has moved to the other slot. */
+  | { readonly type: "RENUMBERED"; readonly from: ServerId }
+  | { readonly type: "FROM_LEADER"; readonly packet: DownPacket }
+  | { readonly type: "FROM_LEARNER"; readonly from: ServerId; readonly slot: Slot; readonly packet: UpPacket }
+  | { readonly type: "LOG_SYNCED" | "APPEND_LOST" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP" }
+  | { readonly type: "PROPOSE"; readonly value: number }
+  | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" }
+  | { readonly type: "CRASH"; readonly kept: number }
+  /** The server returns with an empty directory. */
+  | { readonly type: "WIPE" };
+
+/** Shared by all servers of a model. */
+export interface Charts {
+  readonly peer: ChartMachine<typeof peerMachine, PeerEffect>;
+  readonly handler: ChartMachine<typeof learnerHandlerMachine, LearnerHandlerEffect>;
+  readonly recovery: RecoveryChart;
+}
+
+export interface MemberSetting {
+  readonly parts: ZabParts;
+  readonly charts: Charts;
+  readonly quorum: QuorumConfig;
+  readonly committedLogLimit: number;
+}

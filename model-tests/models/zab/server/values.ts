@@ -1,0 +1,105 @@
+/** Plain values of the Zab models: packets, and txns in the form of log entries. */
+
+import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
+import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
+import {
+  LEARNER_PROTOCOL_VERSION,
+  PacketType,
+  type QuorumPacket,
+} from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
+
+/** From a leader to a learner. SNAPSHOT is the stream that follows SNAP. */
+export type DownPacket =
+  | { readonly type: "LEADERINFO"; readonly epoch: Epoch }
+  /** `list`: text of the leader's server list; "" if it never changes. */
+  | { readonly type: "NEWLEADER"; readonly epoch: Epoch; readonly list: string }
+  | { readonly type: "DIFF" | "TRUNC" | "SNAP" | "COMMIT"; readonly zxid: Zxid }
+  | { readonly type: "SNAPSHOT"; readonly tree: History }
+  | { readonly type: "PROPOSAL"; readonly txn: Txn }
+  | { readonly type: "UPTODATE" };
+
+/** From a learner to its leader. */
+export type UpPacket =
+  | { readonly type: "FOLLOWERINFO"; readonly acceptedEpoch: Epoch }
+  | { readonly type: "ACKEPOCH"; readonly currentEpoch: number; readonly lastZxid: Zxid }
+  | { readonly type: "ACK"; readonly zxid: Zxid };
+
+export type Packet = DownPacket | UpPacket;
+
+/** The value of a txn is the number of its write, which is sufficient for the model. */
+const ENTRIES = Array.from({ length: 256 }, (_, value) => Buffer.from([value]));
+
+export const entryOf = ([, value]: Txn): Buffer => ENTRIES[value] as Buffer;
+export const txnOf = (zxid: Zxid, entry: Buffer): Txn => [zxid, entry[0] as number];
+export const txnsOf = (entries: Iterable<{ readonly zxid: Zxid; readonly entry: Buffer }>): History =>
+  Array.from(entries, ({ zxid, entry }) => txnOf(zxid, entry));
+export const entriesOf = (history: History): { zxid: Zxid; entry: Buffer }[] =>
+  history.map((txn) => ({ zxid: txn[0], entry: entryOf(txn) }));
+
+/** Trees that are represented by a buffer, whose content is never read. */
+const trees = new WeakMap<Buffer, History>();
+
+export function snapshotBytes(tree: History): Buffer {
+  const bytes = Buffer.alloc(0);
+  trees.set(bytes, tree);
+  return bytes;
+}
+
+/** undefined if the bytes are not a tree, but the end of its stream. */
+export const treeOf = (bytes: Buffer): History | undefined => trees.get(bytes);
+
+const packet = (type: number, zxid: number, data: Buffer | null = null): QuorumPacket => ({
+  type,
+  zxid: zxid as Zxid,
+  data,
+  authinfo: null,
+});
+
+function introduction(serverid: ServerId): Buffer {
+  const writer = new JuteWriter(32);
+  LearnerInfo.write(writer, { serverid, protocolVersion: LEARNER_PROTOCOL_VERSION, configVersion: 0 });
+  return writer.take();
+}
+
+/** As the leader receives it. */
+export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
+  switch (sent.type) {
+    case "FOLLOWERINFO":
+      return packet(PacketType.FOLLOWERINFO, makeZxid(sent.acceptedEpoch, 0), introduction(from));
+    case "ACKEPOCH": {
+      const data = Buffer.alloc(4);
+      data.writeInt32BE(sent.currentEpoch);
+      return packet(PacketType.ACKEPOCH, sent.lastZxid, data);
+    }
+    case "ACK":
+      return packet(PacketType.ACK, sent.zxid);
+  }
+}
+
+/** As the learner receives it. */
+export function fromLeader(sent: Exclude<DownPacket, { type: "SNAPSHOT" }>): QuorumPacket {
+  switch (sent.type) {
+    case "LEADERINFO":
+      return packet(PacketType.LEADERINFO, makeZxid(sent.epoch, 0));
+    case "NEWLEADER":
+      return packet(PacketType.NEWLEADER, makeZxid(sent.epoch, 0), Buffer.from(sent.list));
+    case "PROPOSAL":
+      return packet(PacketType.PROPOSAL, sent.txn[0], entryOf(sent.txn));
+    case "UPTODATE":
+      return packet(PacketType.UPTODATE, -1);
+    default:
+      return packet(PacketType[sent.type], sent.zxid);
+  }
+}
+
+/** A client's write, identified by its number. */
+export function requestOf(value: number): QuorumPacket {
+  const writer = new JuteWriter(16);
+  writer.int64(0n);
+  writer.int(value);
+  writer.int(OpCode.setData);
+  return packet(PacketType.REQUEST, -1, writer.take());
+}

@@ -1,0 +1,28 @@
+/** Data directories on disks in memory, for tests of tools. */
+
+import { DataDirectory } from "../../cli/backup/data-directory.ts";
+import { DiskClient } from "../../server/persistence/disk-client.ts";
+import { FakeDisk } from "../host/fake-disk.ts";
+
+/** The disk of a running server as a tool sees it. */
+export function lookInto(disk: FakeDisk): DataDirectory {
+  const view = new FakeDisk({ random: () => 0 });
+  return directoryOn(view, () => view.restore(disk));
+}
+
+/** `before` is called before each operation. */
+export function directoryOn(disk: FakeDisk, before: () => void = () => {}): DataDirectory {
+  const perform = (effect: Parameters<FakeDisk["perform"]>[0]): void => {
+    queueMicrotask(() => {
+      before();
+      disk.perform(effect);
+      while (disk.step());
+    });
+  };
+  const client: DiskClient = new DiskClient(() => ({ push: perform }), {
+    report: () => {},
+    environment: { monotonicMs: () => 0 },
+  });
+  disk.attach((input) => client.input(input));
+  return new DataDirectory(client);
+}

@@ -1,0 +1,54 @@
+/** Invalid messages for the ports between servers. */
+import { connect } from "node:net";
+import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { writeInitialMessage, writeNotification } from "../../common/protocol/quorum/notification.ts";
+import { PacketType, writeQuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../common/protocol/records.ts";
+
+/** One less than the largest epoch that a zxid can contain. */
+export const ABSURD_EPOCH = 2 ** 21 - 2;
+
+/** Sends bytes to a local port and waits until the server closes the connection, at most 300 ms. */
+export function say(port: number, bytes: Buffer): Promise<void> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: "127.0.0.1", port }, () => socket.write(bytes));
+    socket.on("error", () => {});
+    socket.on("close", () => resolve());
+    socket.on("data", () => {});
+    setTimeout(() => socket.destroy(), 300);
+  });
+}
+
+/** For the quorum port: server `sid` claims to have promised `acceptedEpoch`. */
+export function followerInfo(sid: number, acceptedEpoch: number): Buffer {
+  const info = new JuteWriter();
+  LearnerInfo.write(info, { serverid: sid as ServerId, protocolVersion: 0x10000, configVersion: 0 });
+  const packet = new JuteWriter();
+  writeQuorumPacket(packet, PacketType.FOLLOWERINFO, makeZxid(acceptedEpoch, 0), info.take());
+  return packet.take();
+}
+
+/** For the election port: a vote of `sid` for itself in an impossible round. */
+export function absurdVote(sid: number): Buffer {
+  const writer = new JuteWriter();
+  writeInitialMessage(writer, { sid: sid as ServerId, addresses: ["127.0.0.1:1"] });
+  const vote = {
+    leader: sid as ServerId,
+    zxid: makeZxid(1, 1),
+    electionEpoch: Number.MAX_SAFE_INTEGER,
+    peerEpoch: 1 as Epoch,
+  };
+  writeNotification(writer, { state: "LOOKING", vote, version: 2, config: "" });
+  return writer.take();
+}
+
+/** A random one of these for either port. `voters`: ids that may be claimed. `random`: returns a number in [0, 1). */
+export function nonsense(port: "quorum" | "election", voters: readonly number[], random: () => number): Buffer {
+  const below = (end: number): number => Math.floor(random() * end);
+  // An id from the ensemble, or an unknown one.
+  const sid = random() < 0.7 ? voters[below(voters.length)]! : 99;
+  if (random() < 0.3) return Buffer.from(Array.from({ length: 1 + below(200) }, () => below(256)));
+  if (port === "election") return absurdVote(sid);
+  return followerInfo(sid, [0, 1, ABSURD_EPOCH][below(3)]!);
+}

@@ -1,0 +1,394 @@
+/**
+ * A standalone server without I/O for tests: the real ClientService, Prepare, SessionTracker and Database. Writes are
+ * applied at once or on request. Clients send raw bytes.
+ */
+import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { assert } from "../../common/assert.ts";
+import type { Environment, Report } from "../../common/io/environment.ts";
+import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
+import { FrameDecoder } from "../../common/protocol/jute/frame-decoder.ts";
+import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { ConnectRequest, ConnectResponse, type RecordOf } from "../../common/protocol/records.ts";
+import { sessionPassword } from "../../common/protocol/session-password.ts";
+import { decodeTxn, type Txn } from "../../common/protocol/txn.ts";
+import { ServerCounters } from "../../common/telemetry/counters.ts";
+import { BUDGET_DEFAULTS } from "../../server/config/keys/budget-keys.ts";
+import { LIMIT_DEFAULTS } from "../../server/config/keys/limit-keys.ts";
+import type { Audit } from "../../server/requests/audit.ts";
+import { ClientService } from "../../server/requests/client-service.ts";
+import type { ServingConfig } from "../../server/requests/serving-config.ts";
+import type { Upstream, WriteRequest } from "../../server/requests/upstream.ts";
+import { Prepare } from "../../server/requests/write/prepare.ts";
+import { SessionTracker } from "../../server/sessions/session-tracker.ts";
+import { Database } from "../../server/tree/database.ts";
+import { repeatable } from "../host/cryptography.ts";
+
+export const CONFIG: ServingConfig = {
+  ...BUDGET_DEFAULTS,
+  ...LIMIT_DEFAULTS,
+  maxClientCnxns: 0,
+  leaderServes: true,
+  tickTimeMs: 2000,
+  localSessionsEnabled: false,
+  localSessionsUpgradingEnabled: false,
+  sessionSecret: null,
+  minSessionTimeoutMs: 4000,
+  maxSessionTimeoutMs: 40_000,
+  juteMaxBuffer: 0xfffff,
+  juteMaxBufferExtra: null,
+  enforceQuota: false,
+  extendedTypesEnabled: false,
+  digestEnabled: true,
+  skipAcl: false,
+  digestLogins: true,
+  digestAlgorithm: "sha1",
+  superDigest: null,
+  ensembleNames: null,
+  saslUsers: null,
+  kerberos: null,
+  saslSuperUsers: [],
+  aclSchemes: ["digest", "ip"],
+  x509SuperUser: null,
+  enforcedAuthSchemes: [],
+  allowSaslFailedClients: false,
+};
+
+export class FakeTime implements Environment {
+  ms = 1_700_000_000_000;
+  monotonicMs(): number {
+    return this.ms;
+  }
+  wallMs(): number {
+    return Math.floor(this.ms);
+  }
+  random(): number {
+    return 0.5;
+  }
+}
+
+interface Waiting {
+  readonly txn: Txn | null;
+}
+
+export class StandaloneServer implements Upstream {
+  readonly time = new FakeTime();
+  readonly database: Database;
+  readonly tracker: SessionTracker;
+  readonly prepare: Prepare;
+  readonly counters = new ServerCounters(0);
+  readonly service: ClientService;
+  readonly reports: Report[] = [];
+  readonly unexpected: string[] = [];
+  readonly serverId = 1 as ServerId;
+  mode: Upstream["mode"] = "standalone";
+  /** Whether to apply each txn as soon as it is prepared; otherwise `commit` applies them. */
+  immediate = true;
+  /** Whether questions about sessions are answered automatically; otherwise the test calls `service.revalidated`. */
+  revalidates = true;
+  zxid = ZERO_ZXID;
+  /** Entries that a log would contain. */
+  readonly entries: Buffer[] = [];
+  #waiting: Waiting[] = [];
+  #nextSocket = 1;
+  readonly #clients = new Map<number, RawClient>();
+
+  constructor(config: Partial<ServingConfig> = {}, audit: Audit | null = null) {
+    const full = { ...CONFIG, ...config };
+    this.database = new Database({ digest: full.digestEnabled, extendedTypes: full.extendedTypesEnabled });
+    const unexpected = (state: string, event: string): void => void this.unexpected.push(`${event} in ${state}`);
+    this.tracker = new SessionTracker({ tickTimeMs: 2000, unexpected });
+    this.prepare = new Prepare(this.database, this.tracker, full, this.time);
+    this.service = new ClientService({
+      database: this.database,
+      environment: this.time,
+      cryptography: repeatable,
+      report: (report) => void this.reports.push(report),
+      config: full,
+      counters: this.counters,
+      fourLetterWord: (word) => (word === "ruok" ? "imok" : null),
+      audit,
+    });
+    this.service.open(this);
+  }
+
+  // ---- Upstream
+
+  submit(request: WriteRequest): void {
+    this.zxid = (this.zxid + 1) as Zxid;
+    const { entry } = this.prepare.prepare(request, this.zxid, this.time.wallMs());
+    this.entries.push(entry);
+    this.#waiting.push({ txn: decodeTxn(entry) });
+    if (this.immediate) this.commit();
+  }
+
+  sync(_request: WriteRequest): void {
+    this.#waiting.push({ txn: null });
+    if (this.immediate) this.commit();
+  }
+
+  revalidate(sessionId: SessionId, timeoutMs: number): void {
+    if (!this.revalidates) return;
+    const valid = this.tracker.revalidate(sessionId, timeoutMs, this.serverId, this.time.ms);
+    this.service.revalidated(sessionId, valid);
+  }
+
+  renew(): void {
+    this.service.renewed();
+  }
+
+  touch(sessionId: SessionId, timeoutMs: number): void {
+    this.tracker.touch(sessionId, timeoutMs, this.time.ms);
+  }
+
+  // ---- the ensemble
+
+  /** Commits submitted writes: all, or the oldest `count`. */
+  commit(count = Number.POSITIVE_INFINITY): void {
+    for (let done = 0; done < count; done++) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      if (next.txn === null) this.service.synced();
+      else this.apply(next.txn);
+    }
+  }
+
+  apply(txn: Txn): void {
+    const result = this.database.apply(txn);
+    assert(this.database.agreesWith(txn.digest), `The digest that zxid ${txn.zxid} was prepared with is the tree's.`);
+    this.prepare.records.applied(txn.zxid);
+    this.tracker.applied(txn);
+    this.service.committed(txn, result);
+  }
+
+  /** Advances the clock and closes expired sessions. */
+  pass(ms: number): void {
+    this.time.ms += ms;
+    for (const sessionId of this.tracker.expire(this.time.ms)) {
+      this.submit({
+        sessionId,
+        cxid: 0,
+        op: OpCode.closeSession,
+        body: Buffer.alloc(0),
+        authInfo: [],
+        owner: this.serverId,
+      });
+    }
+    this.endTurn();
+  }
+
+  /** Serving ends and starts again: submitted writes are committed, but their clients get no answer. */
+  restartRole(): void {
+    const effects: Effects = [];
+    this.service.close(effects);
+    this.perform(effects);
+    for (const { txn } of this.#waiting) if (txn !== null) this.database.apply(txn);
+    this.#waiting = [];
+    this.prepare.reset();
+    this.tracker.restart(this.database.sessions, this.time.ms);
+    this.service.open(this);
+  }
+
+  // ---- sockets
+
+  /** A new connection that has not sent anything. */
+  accept(host = "127.0.0.1"): RawClient {
+    const socket = this.#nextSocket;
+    this.#nextSocket += 2;
+    const client = new RawClient(this, socket);
+    this.#clients.set(socket, client);
+    const effects: Effects = [];
+    this.service.accepted(socket, { host, port: 50_000 + socket }, null, effects);
+    this.perform(effects);
+    return client;
+  }
+
+  /** A client with an established session. */
+  connect(timeOut = 10_000): RawClient {
+    const client = this.accept();
+    client.connect({ timeOut });
+    return client;
+  }
+
+  endTurn(): void {
+    const effects: Effects = [];
+    this.service.flush(effects);
+    this.perform(effects);
+  }
+
+  perform(effects: Effects): void {
+    for (const effect of effects) if ("socket" in effect) this.#clients.get(effect.socket)?.perform(effect);
+  }
+}
+
+export interface Reply {
+  readonly xid: number;
+  readonly zxid: number;
+  readonly err: number;
+  readonly body: Buffer;
+}
+
+type ConnectFields = Partial<Omit<RecordOf<typeof ConnectRequest>, "sessionId">> & { readonly sessionId?: bigint };
+
+/** A client at the protocol level: the test has the other end of the socket. */
+export class RawClient {
+  readonly server: StandaloneServer;
+  readonly socket: number;
+  /** All bytes that the server wrote. */
+  received: Buffer[] = [];
+  closed = false;
+  paused = false;
+  drainAsked = false;
+  sessionId = 0n as SessionId;
+  readonly #decoder = new FrameDecoder(0x7fffffff);
+  #frames: Buffer[] = [];
+  /** False until the first frame, which answers `connect`, has been read. */
+  #greeted = true;
+  #nextXid = 1;
+
+  constructor(server: StandaloneServer, socket: number) {
+    this.server = server;
+    this.socket = socket;
+  }
+
+  /**
+   * Passes bytes to the server and ends the turn. Afterwards, the memory is overwritten to find code that keeps it
+   * without copying.
+   */
+  send(bytes: Buffer): this {
+    const effects: Effects = [];
+    const lent = Buffer.from(bytes);
+    this.server.service.data(this.socket, lent, effects);
+    lent.fill(0xa5);
+    this.server.perform(effects);
+    this.server.endTurn();
+    return this;
+  }
+
+  /** Requests a session; returns the answer if it arrives at once. */
+  connect(fields: ConnectFields = {}): RecordOf<typeof ConnectResponse> | null {
+    this.#greeted = false;
+    this.send(frame((writer) => ConnectRequest.write(writer, connectRequest(fields))));
+    return this.greeting();
+  }
+
+  /** The answer to `connect`, if it has arrived. */
+  greeting(): RecordOf<typeof ConnectResponse> | null {
+    this.#decode();
+    const bytes = this.#greeted ? undefined : this.#frames.shift();
+    if (bytes === undefined) return null;
+    this.#greeted = true;
+    const response = ConnectResponse.read(new JuteReader(bytes));
+    this.sessionId = response.sessionId;
+    return response;
+  }
+
+  /** Sends one request and returns all replies and events up to the end of the turn. */
+  ask(type: number, write: (writer: JuteWriter) => void = () => {}, xid = this.#nextXid++): Reply[] {
+    this.send(request(xid, type, write));
+    return this.replies();
+  }
+
+  /** Like `ask`, for a request that is answered by exactly one frame. */
+  one(type: number, write: (writer: JuteWriter) => void = () => {}, xid = this.#nextXid++): Reply {
+    const replies = this.ask(type, write, xid);
+    assert(replies.length === 1, `One reply to ${type}, not ${replies.length}.`);
+    return replies[0] as Reply;
+  }
+
+  /** Complete frames since the last call. */
+  frames(): Buffer[] {
+    this.#decode();
+    const frames = this.#frames;
+    this.#frames = [];
+    return frames;
+  }
+
+  /** Replies and events since the last call. */
+  replies(): Reply[] {
+    this.greeting();
+    return this.frames().map((bytes) => {
+      const reader = new JuteReader(bytes);
+      return { xid: reader.int(), zxid: reader.long(), err: reader.int(), body: reader.rest() };
+    });
+  }
+
+  #decode(): void {
+    const decoder = this.#decoder;
+    for (const bytes of this.received) decoder.push(bytes);
+    this.received = [];
+    while (decoder.next()) this.#frames.push(Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end)));
+  }
+
+  /** The client closes the connection. */
+  hangUp(): void {
+    const effects: Effects = [];
+    this.closed = true;
+    this.server.service.closed(this.socket, effects);
+    this.server.perform(effects);
+    this.server.endTurn();
+  }
+
+  /** Everything written so far has been sent. */
+  drain(): void {
+    this.drainAsked = false;
+    const effects: Effects = [];
+    this.server.service.drained(this.socket, effects);
+    this.server.perform(effects);
+    this.server.endTurn();
+  }
+
+  perform(effect: Effect): void {
+    switch (effect.type) {
+      case "socket.write":
+        assert(!this.closed, "Nothing is written to a closed socket.");
+        this.received.push(effect.bytes);
+        return;
+      case "socket.drain":
+        this.drainAsked = true;
+        return;
+      case "socket.pause":
+        this.paused = true;
+        return;
+      case "socket.resume":
+        this.paused = false;
+        return;
+      case "socket.close":
+      case "socket.destroy":
+        this.closed = true;
+        this.server.service.closed(this.socket, []);
+    }
+  }
+}
+
+export function frame(write: (writer: JuteWriter) => void): Buffer {
+  const writer = new JuteWriter();
+  writer.int(0);
+  write(writer);
+  writer.patchInt(0, writer.offset - 4);
+  return writer.take();
+}
+
+export function request(xid: number, type: number, write: (writer: JuteWriter) => void = () => {}): Buffer {
+  return frame((writer) => {
+    writer.int(xid);
+    writer.int(type);
+    write(writer);
+  });
+}
+
+/** `passwd`: default is the correct one. */
+export function connectRequest(fields: ConnectFields): RecordOf<typeof ConnectRequest> {
+  const sessionId = (fields.sessionId ?? 0n) as SessionId;
+  const passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId);
+  return {
+    protocolVersion: 0,
+    lastZxidSeen: ZERO_ZXID,
+    timeOut: 10_000,
+    passwd,
+    readOnly: false,
+    ...fields,
+    sessionId,
+  };
+}

@@ -1,0 +1,138 @@
+/**
+ * `npm run check:alerts`: causes every situation for which deploy/prometheus/alerts.yml has an alert, with three
+ * servers and a real Prometheus. Takes about a minute. Needs Debian's packages prometheus and strace.
+ */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect as connectSocket, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { until } from "../../linearizability/cluster/until.ts";
+import { noArguments, runCommand } from "../../src/cli/command-line.ts";
+import { connect } from "../../src/client/index.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { DASHBOARD_METRICS } from "./dashboard.ts";
+import { Prometheus } from "./prometheus.ts";
+
+const RULES = inCheckout("deploy/prometheus/alerts.yml");
+const PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
+
+const say = (text: string): void => void process.stdout.write(`${text}\n`);
+
+const USAGE = `npm run check:alerts
+
+Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they can be provoked. Takes about a minute.`;
+
+async function main(args: readonly string[]): Promise<number> {
+  noArguments(args);
+  for (const tool of ["prometheus", "strace"])
+    if (spawnSync(tool, ["--version"]).error !== undefined) {
+      say(`${tool} is not installed: nothing was checked.`);
+      return 1;
+    }
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-alerts-"));
+  try {
+    await drill(directory);
+    return 0;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+async function drill(directory: string): Promise<void> {
+  const ports = await freePorts(3);
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: [`metricsProvider.className=${PROVIDER}`, "metricsProvider.httpHost=127.0.0.1"],
+    ownSettings: ({ id }) => [`metricsProvider.httpPort=${ports[id - 1]}`],
+  });
+  await using prometheus = await Prometheus.start(
+    directory,
+    ports.map((port) => `127.0.0.1:${port}`),
+    RULES,
+  );
+  const zk = connect(ensemble.addresses);
+  await zk.create("/drill", "0");
+  await dashboardIsAnswered(prometheus);
+  await quiet(prometheus);
+
+  await connections(ensemble, prometheus);
+  await slowDisk(ensemble, prometheus, () => zk.setData("/drill", "1"));
+  await zk.close();
+  await noLeader(ensemble, prometheus);
+}
+
+/** Some metrics exist only on a leader, others only on a follower. */
+async function dashboardIsAnswered(prometheus: Prometheus): Promise<void> {
+  for (const metric of DASHBOARD_METRICS)
+    await until(`a number for ${metric}`, async () => (await prometheus.query(metric)).size > 0, { timeoutMs: 20_000 });
+  say(`dashboard: ${DASHBOARD_METRICS.length} queries return numbers`);
+}
+
+async function quiet(prometheus: Prometheus): Promise<void> {
+  const firing = await prometheus.firing();
+  if (firing.size > 0) throw new Error(`Alerts fire without a reason: ${[...firing].join(", ")}`);
+  say("healthy ensemble: no alert fires");
+}
+
+async function fires(prometheus: Prometheus, alert: string): Promise<void> {
+  const startMs = performance.now();
+  await until(`${alert} to fire`, async () => (await prometheus.firing()).has(alert), { timeoutMs: 60_000 });
+  say(`${alert} fires after ${Math.round((performance.now() - startMs) / 1000)} s`);
+}
+
+async function goesOut(prometheus: Prometheus, alert: string): Promise<void> {
+  await until(`${alert} to go out`, async () => !(await prometheus.firing()).has(alert), { timeoutMs: 60_000 });
+  say(`${alert} goes out`);
+}
+
+async function connections(ensemble: Ensemble, prometheus: Prometheus): Promise<void> {
+  const { clientPort } = ensemble.servers[0]!;
+  const sockets: Socket[] = Array.from({ length: 55 }, () =>
+    connectSocket(clientPort, "127.0.0.1").on("error", () => {}),
+  );
+  await fires(prometheus, "TooManyConnections");
+  for (const socket of sockets) socket.destroy();
+  await goesOut(prometheus, "TooManyConnections");
+}
+
+async function slowDisk(ensemble: Ensemble, prometheus: Prometheus, write: () => Promise<unknown>): Promise<void> {
+  const leader = await ensemble.leader();
+  const inject = [
+    "-e",
+    "trace=fdatasync,pwritev,pwrite64",
+    "-e",
+    "inject=fdatasync,pwritev,pwrite64:delay_exit=300000",
+  ];
+  const tracer = execa("strace", ["-f", "-o", "/dev/null", ...inject, "-p", String(leader.pid)], {
+    reject: false,
+    cleanup: true,
+    stdio: "ignore",
+  });
+  let writing = true;
+  const writer = (async () => {
+    while (writing) await write();
+  })();
+  await fires(prometheus, "SlowLog");
+  writing = false;
+  await writer;
+  tracer.kill("SIGINT");
+  await tracer;
+}
+
+async function noLeader(ensemble: Ensemble, prometheus: Prometheus): Promise<void> {
+  const [first, second] = ensemble.servers;
+  await Promise.all([first!.kill(), second!.kill()]);
+  await fires(prometheus, "ServerDown");
+  await fires(prometheus, "NoLeader");
+  ensemble.startAll();
+  await ensemble.serves();
+  await goesOut(prometheus, "NoLeader");
+  await goesOut(prometheus, "ServerDown");
+  await fires(prometheus, "LeaderElected");
+}
+
+await runCommand(USAGE, main);

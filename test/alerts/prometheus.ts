@@ -1,0 +1,83 @@
+/** A real Prometheus that scrapes every second, on the loopback interface and with a temporary directory. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { until } from "../../linearizability/cluster/until.ts";
+
+interface Answer {
+  readonly data: {
+    readonly result: readonly { readonly metric: Record<string, string>; readonly value: readonly [number, string] }[];
+  };
+}
+
+interface AlertsAnswer {
+  readonly data: { readonly alerts: readonly { readonly state: string; readonly labels: Record<string, string> }[] };
+}
+
+export class Prometheus implements AsyncDisposable {
+  readonly #url: string;
+  readonly #process: ReturnType<typeof launch>;
+
+  private constructor(url: string, process: ReturnType<typeof launch>) {
+    this.#url = url;
+    this.#process = process;
+  }
+
+  /** `rules`: a file with alerts, which fire here at once, without the delay that they have in production. */
+  static async start(directory: string, targets: readonly string[], rules: string): Promise<Prometheus> {
+    const [port] = await freePorts(1);
+    const address = `127.0.0.1:${port}`;
+    writeFileSync(join(directory, "alerts.yml"), readFileSync(rules, "utf8").replace(/^ +for: .*\n/gm, ""));
+    const config = {
+      global: { scrape_interval: "1s", evaluation_interval: "1s" },
+      rule_files: ["alerts.yml"],
+      scrape_configs: [{ job_name: "zookeeper", static_configs: [{ targets }] }],
+    };
+    // JSON is YAML too.
+    writeFileSync(join(directory, "prometheus.yml"), JSON.stringify(config));
+    const server = new Prometheus(`http://${address}`, launch(directory, address));
+    await until("Prometheus to be ready", () => server.#isReady(), { timeoutMs: 30_000 });
+    return server;
+  }
+
+  /** Values of an instant query by instance, without NaN. */
+  async query(expression: string): Promise<ReadonlyMap<string, number>> {
+    const { data } = await this.#get<Answer>(`/api/v1/query?query=${encodeURIComponent(expression)}`);
+    const samples = data.result.map(({ metric, value }) => [metric["instance"] ?? "", Number(value[1])] as const);
+    return new Map(samples.filter(([, value]) => !Number.isNaN(value)));
+  }
+
+  /** Names of the firing alerts. */
+  async firing(): Promise<ReadonlySet<string>> {
+    const { data } = await this.#get<AlertsAnswer>("/api/v1/alerts");
+    return new Set(data.alerts.flatMap(({ state, labels }) => (state === "firing" ? [labels["alertname"] ?? ""] : [])));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#process.kill("SIGTERM");
+    await this.#process;
+  }
+
+  async #isReady(): Promise<boolean> {
+    return fetch(`${this.#url}/-/ready`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  }
+
+  async #get<T>(path: string): Promise<T> {
+    const response = await fetch(this.#url + path);
+    if (!response.ok) throw new Error(`Prometheus answers ${response.status}: ${await response.text()}`);
+    return (await response.json()) as T;
+  }
+}
+
+function launch(directory: string, address: string) {
+  const options = [
+    `--config.file=${join(directory, "prometheus.yml")}`,
+    `--storage.tsdb.path=${join(directory, "data")}`,
+    `--web.listen-address=${address}`,
+  ];
+  return execa("prometheus", options, { reject: false, cleanup: true, stdio: "ignore" });
+}

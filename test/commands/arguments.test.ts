@@ -1,0 +1,96 @@
+/** Every command shows its usage, answers a wrong option with a sentence, and works with `… | head -1`. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { text } from "node:stream/consumers";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+/** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runCommand`. */
+const COMMANDS: readonly (readonly string[])[] = [
+  ...["server", "start", "cli", "lead", "check-migration", "test", "explain", "version", "help"].map((name) => [
+    "bin/zoetrope",
+    name,
+  ]),
+  ["bin/build.js"],
+  ["build/bench/comparison/history-main.js"],
+];
+
+interface Outcome {
+  readonly code: number | null;
+  readonly output: string;
+  readonly errors: string;
+}
+
+/** `unread`: whether its output goes into a pipe that nobody reads. */
+async function run(args: readonly string[], { unread = false } = {}): Promise<Outcome> {
+  const child = spawn(process.execPath, args, { cwd: inCheckout("."), stdio: ["ignore", "pipe", "pipe"] });
+  if (unread) child.stdout.destroy();
+  const read = [unread ? "" : text(child.stdout), text(child.stderr)] as const;
+  const [[code], output, errors] = await Promise.all([once(child, "close"), ...read]);
+  return { code, output, errors };
+}
+
+beforeAll(async () => {
+  expect(await run(["bin/build.js"])).toEqual({ code: 0, output: "", errors: "" });
+});
+
+test("--help exits with 0 even if its output is not read", async () => {
+  const silent = { code: 0, output: "", errors: "" };
+  const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--help"], { unread: true })));
+  expect(outcomes).toEqual(COMMANDS.map(() => silent));
+});
+
+test("`help COMMAND` prints the same as `COMMAND --help`", async () => {
+  const asked = await run(["bin/zoetrope", "help", "backup"]);
+  expect(asked).toEqual(await run(["bin/zoetrope", "backup", "--help"]));
+  expect(asked.output).toMatch(/^Usage: zoetrope backup /);
+  expect(await run(["bin/zoetrope", "help", "nonsense"])).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/^There is no command "nonsense"/),
+  });
+});
+
+test("a wrong option is answered with a sentence that names it", async () => {
+  const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--no-such-option"])));
+  for (const [index, { code, output, errors }] of outcomes.entries()) {
+    const name = COMMANDS[index];
+    expect([name, output, errors]).toEqual([name, "", expect.stringMatching(/^[A-Z].*--no-such-option/)]);
+    expect([name, code]).not.toEqual([name, 0]);
+    expect(errors).not.toMatch(/^\s+at /m);
+  }
+});
+
+test("an invalid server id is named", async () => {
+  const { code, errors } = await run(["bin/zoetrope", "lead", "two"]);
+  expect([code, errors]).toEqual([2, expect.stringContaining('not "two"')]);
+});
+
+test("every npm script parses its arguments and prints its usage with runCommand", () => {
+  const { scripts } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
+    readonly scripts: Readonly<Record<string, string>>;
+  };
+  const modules = Object.values(scripts).flatMap((script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? []);
+  expect(modules.length).toBeGreaterThan(15);
+  for (const module of modules) {
+    const source = readFileSync(inCheckout(`${module}.ts`), "utf8");
+    expect([module, source]).toEqual([module, expect.stringMatching(/^await runCommand\(USAGE, .*(args|files|main)/m)]);
+  }
+});
+
+test("a test ensemble keeps running when its output is no longer read, and obeys no web page", async () => {
+  const child = spawn(process.execPath, ["bin/zoetrope", "test", "--json"], { cwd: inCheckout(".") });
+  onTestFinished(() => void child.kill());
+  const [line] = (await once(child.stdout, "data")) as [Buffer];
+  child.stdout.destroy();
+  const { control } = JSON.parse(line.toString()) as { readonly control: string };
+  expect((await fetch(`${control}/ready`, { method: "POST" })).status).toBe(200);
+  expect((await fetch(`${control}/reset`)).status).toBe(405);
+  expect((await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } })).status).toBe(
+    403,
+  );
+  const unknown = await fetch(`${control}/nope`, { method: "POST" });
+  expect(await unknown.json()).toEqual({
+    error: expect.stringMatching(/^There is no command "nope"; there are advance, expire, .*, state\.$/),
+  });
+});

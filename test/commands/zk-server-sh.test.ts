@@ -1,0 +1,52 @@
+/**
+ * `zkServer.sh start` and `stop` use a pid file, which remains after a crash; its pid may belong to another process by
+ * then.
+ */
+import { spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { expect, onTestFinished, test } from "vitest";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+test("a stale pid file does not prevent a start, and stop does not kill the process that now has that pid", {
+  timeout: 60_000,
+}, async () => {
+  const root = mkdtempSync(join(tmpdir(), "zoetrope-zk-server-"));
+  const data = join(root, "data");
+  const pidFile = join(data, "zookeeper_server.pid");
+  const [port] = await freePorts(1);
+  mkdirSync(data);
+  const settings = [`dataDir=${data}`, `clientPort=${port}`, "clientPortAddress=127.0.0.1", "admin.enableServer=false"];
+  writeFileSync(join(root, "zoo.cfg"), settings.join("\n"));
+  const stranger = spawn("sleep", ["60"], { stdio: "ignore" });
+  const zkServer = async (command: string): Promise<string> => {
+    const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs") };
+    return (await execa(inCheckout("bin/zkServer.sh"), [command], { env, reject: false })).stdout;
+  };
+  onTestFinished(async () => {
+    await zkServer("stop");
+    stranger.kill();
+    rmSync(root, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
+  });
+
+  writeFileSync(pidFile, `${stranger.pid}\n`);
+  expect(await zkServer("start")).toBe("Starting zookeeper ... STARTED");
+  const server = readFileSync(pidFile, "utf8").trim();
+  expect(server).not.toBe(String(stranger.pid));
+  expect(await zkServer("start")).toBe(`Starting zookeeper ... already running as process ${server}.`);
+
+  expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
+  writeFileSync(pidFile, `${stranger.pid}\n`);
+  expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
+  expect(() => process.kill(Number(stranger.pid), 0)).not.toThrow();
+});
+
+test("properties for the server are taken from the flags for a JVM", async () => {
+  const properties = "-Dzookeeper.snapCount=7 -Djava.security.krb5.conf=/etc/other.conf";
+  const env = { ZOOCFGDIR: tmpdir(), SERVER_JVMFLAGS: `-Xmx1g ${properties} -Dcom.sun.management.jmxremote` };
+  const { stdout } = await execa(inCheckout("bin/zkServer.sh"), ["print-cmd"], { env, reject: false });
+  expect(stdout).toContain(`server ${properties} ${tmpdir()}/zoo.cfg`);
+});

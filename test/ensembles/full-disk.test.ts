@@ -1,0 +1,95 @@
+/** Full disks: file systems of a few megabytes, which only root on Linux can mount. */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { fillDisk, freeDisk } from "../../linearizability/cluster/disk/fill-disk.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { until } from "../../linearizability/cluster/until.ts";
+import { connect } from "../../src/client/index.ts";
+import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
+
+const mayMount = process.platform === "linux" && process.getuid?.() === 0 && tmpfsMounts();
+
+function tmpfsMounts(): boolean {
+  const probe = "/tmp/zoetrope-tmpfs-probe";
+  mkdirSync(probe, { recursive: true });
+  const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "probe", probe]).status === 0;
+  if (mounted) spawnSync("umount", [probe]);
+  rmSync(probe, { recursive: true, force: true });
+  return mounted;
+}
+
+const filesOf = (server: ServerProcess): string => join(server.directory, "version-2");
+
+/** Creates a separate disk of 16 MB for the files of each server. */
+class SmallDisks implements Disposable {
+  readonly #servers: readonly ServerProcess[];
+
+  constructor(servers: readonly ServerProcess[]) {
+    this.#servers = servers;
+    for (const directory of servers.map(filesOf)) {
+      mkdirSync(directory, { recursive: true });
+      spawnSync("mount", ["-t", "tmpfs", "-o", "size=16m", "zoetrope", directory]);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const server of this.#servers) spawnSync("umount", ["-l", filesOf(server)]);
+  }
+}
+
+const MORE_WRITES = 100;
+/** Longer than syncLimit. */
+const STALLED_MS = 6000;
+
+test.runIf(mayMount)(
+  "when a disk is full, reads continue, and writes continue as soon as there is space (needs Linux, root)",
+  { timeout: 120_000 },
+  async () => {
+    await using ensemble = await startEnsemble({ servers: 3, start: false, settings: ["preAllocSize=64"] });
+    using _disks = new SmallDisks(ensemble.servers);
+    ensemble.startAll();
+    await ensemble.serves();
+    const zk = connect(ensemble.addresses);
+    await zk.create("/load", null);
+    await zk.close();
+    const writer = await SteadyWriter.start(ensemble.addresses, "w");
+    const moreWrites = async (): Promise<void> => {
+      const enough = writer.acknowledged.size + MORE_WRITES;
+      await until("more writes", () => writer.acknowledged.size >= enough, { timeoutMs: 30_000 });
+    };
+
+    for (const victim of [await ensemble.leader(), (await ensemble.followers())[0]!]) {
+      await moreWrites();
+      fillDisk(filesOf(victim));
+      await until("the server to notice", () => / ERROR The disk is full: /.test(victim.log), { timeoutMs: 30_000 });
+      await moreWrites();
+      freeDisk(filesOf(victim));
+      await until("the server to go on", () => / INFO {2}There is room /.test(victim.log), { timeoutMs: 30_000 });
+      await ensemble.serves();
+    }
+
+    await moreWrites();
+    // Uses its own session, because reads after a write wait for it.
+    const reader = connect(ensemble.addresses);
+    await reader.exists("/load");
+    for (const server of ensemble.servers) fillDisk(filesOf(server));
+    // Writes still succeed while the logs have allocated blocks. After that, there is no write for longer than
+    // syncLimit, and sessions must survive.
+    for (let before = -1; writer.acknowledged.size !== before; ) {
+      before = writer.acknowledged.size;
+      await new Promise((resolve) => setTimeout(resolve, STALLED_MS));
+    }
+    expect((await reader.exists("/load"))?.version).toBe(0);
+    expect(ensemble.running).toHaveLength(3);
+    for (const server of ensemble.servers) freeDisk(filesOf(server));
+    await moreWrites();
+    await writer.stop();
+    for (const server of ensemble.servers)
+      expect(differences([writer], await loadOf(server)), `on server ${server.id}`).toEqual({ lost: [], invented: [] });
+    await writer.zk.close();
+    await reader.close();
+  },
+);

@@ -1,0 +1,90 @@
+/** `zoetrope lead N` on real processes. */
+
+import { expect, test } from "vitest";
+import { zoetrope } from "../../linearizability/cluster/command.ts";
+import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { SUPER_LOGIN, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
+import { until } from "../../linearizability/cluster/until.ts";
+import { connect } from "../../src/client/index.ts";
+import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
+
+const lead = (...args: string[]) => zoetrope("lead", "--auth", `digest:${SUPER_LOGIN}`, ...args);
+
+/** An ensemble whose AdminServers are open. `admin`: their addresses. */
+async function operated(options: Partial<EnsembleOptions> = {}): Promise<{ ensemble: Ensemble; admin: string }> {
+  const ports = await freePorts(3);
+  const ensemble = await startEnsemble({
+    servers: 3,
+    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1", SUPER_SETTING],
+    ownSettings: ({ id }) => [`admin.serverPort=${ports[id - 1]}`],
+    ...options,
+  });
+  const zk = connect(ensemble.addresses);
+  await zk.create("/load", null);
+  await zk.close();
+  return { ensemble, admin: ports.map((port) => `127.0.0.1:${port}`).join(",") };
+}
+
+test("each server becomes the leader in turn; no request fails, and no client loses its connection", {
+  timeout: 90_000,
+}, async () => {
+  const { ensemble, admin } = await operated();
+  await using _ = ensemble;
+  const writers = await Promise.all(ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`)));
+  for (const successor of [1, 2, 3, 1]) {
+    const before = await ensemble.leader();
+    const outcome = await lead(String(successor), "--admin", admin);
+    if (before.id === successor) {
+      expect(outcome).toEqual({ exitCode: 1, output: expect.stringContaining(`Server ${successor} already leads`) });
+      continue;
+    }
+    expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: `Server ${successor} leads.` });
+    expect((await ensemble.leader()).id).toBe(successor);
+    const written = writers.map(({ acknowledged }) => acknowledged.size);
+    await until("every client to write", () => writers.every(({ acknowledged }, i) => acknowledged.size > written[i]!));
+  }
+  const [, second = "", third = ""] = admin.split(",");
+  const nobody = `127.0.0.1:${(await freePorts(1))[0]}`;
+  expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
+    exitCode: 1,
+    output: `${nobody}: no answer: connect ECONNREFUSED ${nobody}.\n${second}: Only the leader can do this: server 1.\nName the leader's AdminServer with --admin.`,
+  });
+  expect(await lead("4", "--admin", `${third},${admin}`)).toEqual({
+    exitCode: 1,
+    output: expect.stringContaining("The leader has not changed: server 4 is not a voting member of this ensemble."),
+  });
+  await Promise.all(writers.map((writer) => writer.stop()));
+  // A lost connection would have made the results of its requests unknown; some were always in progress.
+  expect(writers.map(({ unknown }) => unknown.size)).toEqual([0, 0, 0]);
+  for (const server of ensemble.servers)
+    expect(differences(writers, await loadOf(server))).toEqual({ lost: [], invented: [] });
+  await Promise.all(writers.map(({ zk }) => zk.close()));
+});
+
+test.skipIf(apacheClassPath === null)(
+  "an Apache ZooKeeper server can be made the leader too",
+  {
+    timeout: 90_000,
+  },
+  async () => {
+    const { ensemble, admin } = await operated({ kind: ["apache", "apache", "zoetrope"] });
+    await using _ = ensemble;
+    // The servers start with equal histories, so the largest number leads or an earlier quorum without it.
+    while ((await ensemble.leader()).id !== 3) {
+      await (await ensemble.leader()).kill();
+      await ensemble.leader();
+      ensemble.startAll();
+      await ensemble.serves();
+    }
+    let outcome = await lead("1", "--admin", admin);
+    // The others wait only 200 ms for the successor's vote. If it is late, the command says so and can be repeated.
+    if (outcome.output.includes("Server 3 was elected instead")) {
+      await ensemble.serves();
+      outcome = await lead("1", "--admin", admin);
+    }
+    expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
+    expect((await ensemble.leader()).id).toBe(1);
+  },
+);

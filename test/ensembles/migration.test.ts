@@ -1,0 +1,54 @@
+/** An Apache ZooKeeper ensemble is replaced server by server under load, and back, as `zoetrope check-migration` says. */
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { zoetrope } from "../../linearizability/cluster/command.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
+import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import type { ServerKind } from "../../linearizability/cluster/server-process.ts";
+
+const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
+const isInstalled = apacheClassPath !== null && kazooPython !== null;
+
+test.skipIf(!isInstalled)(
+  `an ensemble moves to Zoetrope and back without losing a write or a session${unless(isInstalled, "Apache ZooKeeper or kazoo")}`,
+  { timeout: 400_000 },
+  async () => {
+    await using ensemble = await startEnsemble({ servers: 3, kind: "apache", settings: ["tickTime=1000"] });
+    await using writer = new Conversation(kazooPython!, [WRITER, ensemble.addresses]);
+    await writer.hears(/ready/);
+    const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
+      const check = (...more: readonly string[]) =>
+        zoetrope("check-migration", ...options, ...more, ensemble.addresses);
+      for (let left = 3; left > 0; left--) {
+        const { exitCode, output } = await check();
+        expect(exitCode, output).toBe(0);
+        const server = ensemble.server(Number(/Replace this server next: Server (\d)/.exec(output)?.[1]));
+        expect(await server.mode()).toBe(left === 1 ? "leader" : "follower");
+        if (left === 3) {
+          const withFiles = await check("--config", join(server.directory, "zoo.cfg"));
+          expect(withFiles.output).toMatch(/The data in .* is complete, up to transaction 0x\w+\./);
+          expect(withFiles.exitCode, withFiles.output).toBe(0);
+        }
+        await server.stop();
+        if (left === 3) {
+          const whileItIsAway = await check();
+          expect(whileItIsAway.exitCode).toBe(1);
+          expect(whileItIsAway.output).toContain(`${server.address} does not answer`);
+        }
+        server.kind = kind;
+        server.start();
+        // After a change of the leader, another server may be the last to serve.
+        await ensemble.serves();
+      }
+      const { exitCode, output } = await check();
+      expect(output).toContain("Nothing is left to replace.");
+      expect(exitCode).toBe(0);
+    };
+    await move("zoetrope");
+    await move("apache", "--back");
+    const [told] = await writer.say("", /\d+ writes, .*/);
+    expect(told, ensemble.logs).toMatch(/^[1-9]\d\d+ writes, 0 missing, session kept$/);
+  },
+);

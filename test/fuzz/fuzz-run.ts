@@ -1,0 +1,143 @@
+/** Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not be affected. */
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+import { type RawClient, request, StandaloneServer } from "../../src/testing/support/standalone-server.ts";
+import { seeded } from "../../src/testing/support/storage-harness.ts";
+import { HostileRequests } from "./hostile-requests.ts";
+
+const HOSTILE_CLIENTS = 5;
+const MOST_PIPELINED = 12;
+const MIB = 2 ** 20;
+const MEMORY_BYTES = 48 * MIB;
+/** The memory that one turn may add before the limits are checked: one answer for each client. */
+const TURN_BYTES = 64 * MIB;
+/** The maximum number of turns until all requests are answered. */
+const LAST_TURNS = 3000;
+
+export interface FuzzOutcome {
+  readonly requests: number;
+  readonly answers: number;
+  /** CPU time of the longest turn, in ms. */
+  readonly longestTurnMs: number;
+  /** A description of the failure, or null. */
+  readonly problem: string | null;
+}
+
+/** The same seed sends the same requests. */
+export function fuzz(seed: number, steps: number): FuzzOutcome {
+  const run = new FuzzRun(seed);
+  let problem: string | null = null;
+  try {
+    for (let step = 0; step < steps; step++) run.step();
+    run.end();
+  } catch (error) {
+    problem = (error as Error).stack ?? String(error);
+  }
+  return { requests: run.requests, answers: run.answers, longestTurnMs: run.longestTurnMs, problem };
+}
+
+class FuzzRun {
+  requests = 0;
+  answers = 0;
+  longestTurnMs = 0;
+  readonly #random: () => number;
+  readonly #hostile: HostileRequests;
+  readonly #server = new StandaloneServer({
+    clientMemoryBytes: MEMORY_BYTES,
+    watchMemoryBytes: 4 * MIB,
+    maxIdentities: 200,
+  });
+  readonly #witness = this.#server.connect(40_000);
+  readonly #clients: RawClient[] = [];
+
+  constructor(seed: number) {
+    this.#random = seeded(seed);
+    this.#hostile = new HostileRequests(this.#random);
+    this.#must(this.#witness.one(...op.create("/witness")).err === ErrorCode.OK, "the witness has a node");
+    for (let i = 0; i < HOSTILE_CLIENTS; i++) this.#clients.push(this.#server.connect(40_000));
+    this.#server.immediate = false;
+  }
+
+  step(): void {
+    const at = this.#hostile.below(HOSTILE_CLIENTS);
+    this.#timed(() => this.#ask(at));
+    this.#timed(() => this.#server.commit(this.#hostile.below(20)));
+    this.#timed(() => this.#server.endTurn());
+    this.#witnesses();
+  }
+
+  /** All other clients leave, and all memory must be released. */
+  end(): void {
+    const server = this.#server;
+    for (const client of this.#clients) if (!client.closed) client.hangUp();
+    for (let turn = 0; turn < LAST_TURNS && server.counters.outstanding > 0; turn++) this.#turn();
+    this.#turn();
+    this.#witnesses();
+    const { totalBytes } = server.service.memory.now();
+    this.#must(server.service.connectionCount === 1, "only the witness is left");
+    this.#must(server.service.watches.watchCount === 0, `${server.service.watches.watchCount} watches are left`);
+    this.#must(server.counters.outstanding === 0, `${server.counters.outstanding} requests are left`);
+    this.#must(totalBytes < MIB, `${totalBytes} bytes are still kept`);
+    this.#must(server.unexpected.length === 0, `events that no chart expects: ${server.unexpected.join()}`);
+    const errors = server.reports.filter(({ level }) => level === "error");
+    this.#must(errors.length === 0, `errors: ${JSON.stringify(errors.slice(0, 3))}`);
+  }
+
+  #ask(at: number): void {
+    let client = this.#clients[at] as RawClient;
+    if (client.closed) {
+      client = this.#server.connect(40_000);
+      this.#clients[at] = client;
+      return;
+    }
+    const frames: Buffer[] = [];
+    for (let left = this.#hostile.below(MOST_PIPELINED); left >= 0; left--) {
+      const [type, write] = this.#hostile.next();
+      frames.push(request(++this.requests, type, write));
+    }
+    const bytes = Buffer.concat(frames);
+    const cut = this.#hostile.below(bytes.length);
+    client.send(bytes.subarray(0, cut));
+    if (!client.closed) client.send(bytes.subarray(cut));
+    // Some clients read slowly, some never.
+    if (at > 1) this.#read(client);
+  }
+
+  #read(client: RawClient): void {
+    this.answers += client.frames().length;
+    if (client.drainAsked && !client.closed) client.drain();
+  }
+
+  /**
+   * Reads must be answered in their turn, writes when they are committed, and modest clients must not be disconnected.
+   */
+  #witnesses(): void {
+    const { service } = this.#server;
+    const [read] = this.#witness.ask(...op.getData("/witness"));
+    this.#must(read?.err === ErrorCode.OK, "the witness's read is answered at once");
+    this.#witness.ask(OpCode.setData, op.setData("/witness", "still here")[1]);
+    this.#server.commit();
+    this.#server.endTurn();
+    const [written] = this.#witness.replies();
+    this.#must(written?.err === ErrorCode.OK, "the witness's write is answered when it is committed");
+    const { totalBytes } = service.memory.now();
+    this.#must(totalBytes <= MEMORY_BYTES + TURN_BYTES, `${totalBytes} bytes are kept for clients`);
+  }
+
+  #turn(): void {
+    this.#server.commit();
+    this.#server.endTurn();
+  }
+
+  #timed(act: () => void): void {
+    const before = process.cpuUsage();
+    act();
+    const { user, system } = process.cpuUsage(before);
+    this.longestTurnMs = Math.max(this.longestTurnMs, (user + system) / 1000);
+  }
+
+  #must(holds: boolean, what: string): void {
+    if (!holds) throw new Error(`Not so: ${what}`);
+  }
+}

@@ -1,0 +1,138 @@
+/** Requests that follow the protocol's grammar, with extreme sizes, counts and names. */
+import type { Acl } from "../../spec/vocabulary.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+
+/** In [0, 1). */
+export type Random = () => number;
+
+const COUNTS = [0, 1, 2, 30, 700, 6000];
+const LENGTHS = [1, 20, 900, 30_000, 400_000];
+const HOSTILE_INTS = [-1, -2, 0, 1, 0x7fffffff, -0x80000000, 0x00ffffff, 65_536];
+const NAMES = ["a", "b", "é", "\u001b[2J", "\u202e", "%s", "zookeeper", ".", ""];
+/** The maximum size of a request: slightly above the server's limit, which is therefore exceeded now and then. */
+const MOST_BYTES = 1_060_000;
+
+export class HostileRequests {
+  readonly #random: Random;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** The record of one request, sometimes with a wrong number in it. */
+  next(): op.RawRequest {
+    const request = this.#request();
+    const [type, write] = request;
+    const writer = new JuteWriter();
+    write(writer);
+    const record = Buffer.from(writer.take().subarray(0, MOST_BYTES));
+    if (record.length >= 4 && this.#random() < 0.15) {
+      const at = this.#below(Math.min(record.length - 3, 200));
+      record.writeInt32BE(this.#one(HOSTILE_INTS), at);
+    }
+    return [type, (w) => w.raw(record)];
+  }
+
+  below(end: number): number {
+    return this.#below(end);
+  }
+
+  #request(): op.RawRequest {
+    const path = this.#path();
+    switch (this.#below(16)) {
+      case 0:
+        return op.create(path, { data: Buffer.alloc(this.#length()), flags: this.#below(4) });
+      case 1:
+        return op.create(path, { acl: this.#acl() });
+      case 2:
+        return op.setAcl(path, this.#acl());
+      case 3:
+        return op.setData(path, Buffer.alloc(this.#length()));
+      case 4:
+        return op.remove(path);
+      case 5:
+        return op.multi(this.#changes());
+      case 6:
+        return op.multi(
+          this.#many(() => this.#read(this.#path())),
+          OpCode.multiRead,
+        );
+      case 7:
+        return op.setWatches(this.#below(9), this.#paths(), this.#paths(), this.#paths());
+      case 8:
+        return op.addWatch(path, this.#one([AddWatchMode.persistent, AddWatchMode.persistentRecursive, 7]));
+      case 9:
+        return op.plain(this.#one([OpCode.getEphemerals, OpCode.getAllChildrenNumber]), path);
+      case 10:
+        return op.auth("digest", `user${this.#below(400)}:x`);
+      case 11:
+        return op.sync(path);
+      case 12:
+        return op.getAcl(path);
+      case 13:
+        return op.removeWatches(path, this.#below(5));
+      case 14:
+        return op.ping;
+      default:
+        return this.#read(path);
+    }
+  }
+
+  #read(path: string): op.RawRequest {
+    const watch = this.#random() < 0.5;
+    return this.#one([op.getData(path, watch), op.exists(path, watch), op.getChildren(path, watch)]);
+  }
+
+  /** Mostly changes that succeed together: new names below the root. */
+  #changes(): op.RawRequest[] {
+    const prefix = `/m${this.#below(1000)}-`;
+    let made = 0;
+    return this.#many(() => {
+      const path = `${prefix}${made++}`;
+      return this.#random() < 0.001 ? op.check(path) : op.create(path, { flags: this.#random() < 0.5 ? 1 : 0 });
+    });
+  }
+
+  #acl(): Acl[] {
+    return this.#many((i) => {
+      const scheme = this.#one(["auth", "digest", "digest", "ip", "world"]);
+      const id = { auth: "", digest: `u${i}:x`, ip: `10.0.${i % 256}.0/24`, world: "anyone" }[scheme] as string;
+      return { perms: 1 + this.#below(31), scheme, id };
+    });
+  }
+
+  #paths(): string[] {
+    return this.#many(() => this.#path());
+  }
+
+  /** Usually one of a few short paths, so that requests affect each other's nodes. */
+  #path(): string {
+    const kind = this.#random();
+    if (kind < 0.9) return `/${this.#one(NAMES)}`;
+    if (kind < 0.97) return `/${this.#one(NAMES)}/${this.#one(NAMES)}`;
+    const length = this.#length();
+    return kind < 0.985 ? `/${"x".repeat(length)}` : "/a".repeat(Math.ceil(length / 2));
+  }
+
+  #many<T>(make: (index: number) => T): T[] {
+    const count = this.#one(COUNTS);
+    const values: T[] = [];
+    for (let i = 0; i < count; i++) values.push(make(i));
+    return values;
+  }
+
+  /** Prefers small lengths. */
+  #length(): number {
+    return this.#one(LENGTHS.slice(0, 1 + this.#below(LENGTHS.length)));
+  }
+
+  #below(end: number): number {
+    return Math.floor(this.#random() * end);
+  }
+
+  #one<T>(choices: readonly T[]): T {
+    return choices[this.#below(choices.length)] as T;
+  }
+}

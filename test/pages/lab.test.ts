@@ -1,0 +1,83 @@
+/** The page in a real browser. Its servers are production's and behave exactly as in Node.js. */
+import { createHash } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { execa } from "execa";
+import { type Browser, chromium, type Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { builtPage, LAB } from "../../scripts/web/build.ts";
+import { LabWorld } from "../../src/web/lab/world.ts";
+
+const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
+const MAX_BYTES = 1024 * 1024;
+const SEED = 11;
+const UNTIL_MS = 3000;
+
+describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
+  const folder = mkdtempSync(join(tmpdir(), "zoetrope-lab-"));
+  let browser: Browser;
+  let page: Page;
+  let bytes = 0;
+  const errors: string[] = [];
+
+  beforeAll(async () => {
+    const html = await builtPage(LAB);
+    bytes = Buffer.byteLength(html);
+    writeFileSync(join(folder, "lab.html"), html);
+    browser = await chromium.launch({ executablePath });
+    page = await browser.newPage();
+    page.on("pageerror", (error) => errors.push(String(error)));
+    await page.goto(pathToFileURL(join(folder, "lab.html")).href);
+  }, 120_000);
+
+  afterAll(async () => {
+    await browser?.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  test("is a single file of at most 1 MB", () => {
+    expect(bytes).toBeLessThanOrEqual(MAX_BYTES);
+  });
+
+  test("a click kills the leader, and another server becomes the leader", async () => {
+    await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
+    const leader = page.getByRole("button", { name: /^Server \d: leader$/ });
+    await leader.waitFor({ timeout: 60_000 });
+    const before = await leader.getAttribute("aria-label");
+    await page.getByRole("button", { name: "Kill the leader" }).click();
+    await page.getByRole("button", { name: /^Server \d: down$/ }).waitFor();
+    await leader.waitFor({ timeout: 60_000 });
+    expect(await leader.getAttribute("aria-label")).not.toBe(before);
+    expect(errors).toEqual([]);
+  }, 150_000);
+
+  test("the servers have the same traces as in Node.js", async () => {
+    const hash = createHash("sha256");
+    let lines = 0;
+    const world = new LabWorld({
+      seed: SEED,
+      servers: 3,
+      traced: (server, line) => {
+        lines++;
+        hash.update(`${server} ${line}`);
+      },
+    });
+    await world.run(UNTIL_MS);
+    world.stop();
+    const told = await page.evaluate(
+      async ([seed, untilMs]) => {
+        const { zoetrope } = globalThis as unknown as { zoetrope: { LabWorld: typeof LabWorld } };
+        const trace: string[] = [];
+        const inPage = new zoetrope.LabWorld({ seed, servers: 3, traced: (id, line) => trace.push(`${id} ${line}`) });
+        await inPage.run(untilMs);
+        inPage.stop();
+        return trace;
+      },
+      [SEED, UNTIL_MS] as const,
+    );
+    expect(lines).toBeGreaterThan(100);
+    expect(createHash("sha256").update(told.join("")).digest("hex")).toBe(hash.digest("hex"));
+  }, 60_000);
+});

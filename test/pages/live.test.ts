@@ -1,0 +1,96 @@
+/** The live page in a real browser, served by a running server's AdminServer. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createConnection } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { chromium } from "playwright-core";
+import { describe, expect, test } from "vitest";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { connect } from "../../src/client/index.ts";
+import { startServer } from "../../src/host/start-server.ts";
+
+const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
+
+describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
+  test("shows who leads, the chart's state, clients and data, and can change data", async () => {
+    // Builds the page from the sources if it does not exist.
+    await execa(process.execPath, [join(import.meta.dirname, "../../bin/build.js")]);
+    const folder = mkdtempSync(join(tmpdir(), "zoetrope-live-"));
+    const [clientPort, adminPort] = (await freePorts(2)) as [number, number];
+    const config = join(folder, "zoo.cfg");
+    mkdirSync(join(folder, "data"));
+    const settings = [
+      `dataDir=${join(folder, "data")}`,
+      `clientPort=${clientPort}`,
+      "clientPortAddress=127.0.0.1",
+      `admin.serverPort=${adminPort}`,
+      "admin.serverAddress=127.0.0.1",
+      "zoetrope.adminClients=local",
+    ];
+    writeFileSync(config, settings.join("\n"));
+    const server = await startServer(config);
+    const zk = connect(`127.0.0.1:${clientPort}`);
+    const browser = await chromium.launch({ executablePath });
+    try {
+      await zk.connected();
+      const page = await browser.newPage();
+      const errors: string[] = [];
+      page.on("pageerror", (error) => errors.push(String(error)));
+      let answer = (): void => {};
+      const held = new Promise<void>((resolve) => {
+        answer = resolve;
+      });
+      await page.route("**/commands/**", async (route) => {
+        await held;
+        await route.continue();
+      });
+      await page.goto(`http://127.0.0.1:${adminPort}/`);
+      // For the headline, the server's card, its charts and its clients.
+      await expect.poll(() => page.getByText(/Asking the servers? …/).count()).toBe(4);
+      expect(await page.getByText(/down|silent|No client/).count()).toBe(0);
+      answer();
+      await page.getByText("Server 0 runs alone.").waitFor();
+      await page.getByRole("img", { name: "peer: standalone" }).waitFor();
+      // Opens a connection without a session, like a port check.
+      const silent = createConnection(clientPort, "127.0.0.1");
+      await page.getByText("none yet").waitFor();
+      silent.destroy();
+      await zk.create("/app", '{"colour": "green"}');
+      await zk.create("/app/worker", "", { ephemeral: true });
+      await page.getByRole("button", { name: `0x${BigInt.asUintN(64, zk.sessionId).toString(16)}` }).click();
+      await page.getByText("Ephemeral znodes: 1").waitFor();
+
+      // The page becomes a client of the server.
+      await page.getByRole("tab", { name: "Data" }).click();
+      await page.getByRole("button", { name: "app", exact: true }).click();
+      const data = page.getByRole("textbox", { name: "Data of /app" });
+      await expect.poll(() => data.inputValue()).toBe('{"colour": "green"}');
+      await data.fill("blue");
+      await page.getByRole("button", { name: "Save" }).click();
+      await expect.poll(async () => String((await zk.getData("/app")).data)).toBe("blue");
+      await zk.setData("/app", "red");
+      await expect.poll(() => data.inputValue()).toBe("red");
+      await page.getByRole("tab", { name: "Shell" }).click();
+      await page.locator("#shell-line:focus").waitFor();
+      await page.keyboard.type("get /app");
+      await page.keyboard.press("Enter");
+      await page.getByText("red", { exact: true }).waitFor();
+
+      await zk.close();
+      server.stop();
+      await server.ended;
+      await page.getByText("No server answers.").waitFor();
+      await page.getByRole("tab", { name: "Charts" }).click();
+      expect(await page.locator(".columns").getByText("The server does not answer.").count()).toBe(2);
+      expect(await page.getByText(/No client|data is still/).count()).toBe(0);
+      expect(errors).toEqual([]);
+    } finally {
+      await browser.close();
+      await zk.close();
+      server.stop();
+      await server.ended;
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }, 120_000);
+});

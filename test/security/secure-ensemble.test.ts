@@ -1,0 +1,139 @@
+/** Servers that use TLS between each other, including Apache's, and a migration to TLS without losing the quorum. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect as connectPlain } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
+import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { until } from "../../linearizability/cluster/until.ts";
+import { connect } from "../../src/client/index.ts";
+
+/** The steps from Apache's administrator's guide, with a rolling restart for each: sslQuorum, portUnification. */
+const STEPS = { takesBoth: [false, true], connectsSecurely: [true, true], onlySecure: [true, false] } as const;
+
+describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "openssl")}`, () => {
+  let directory: string;
+  let authority: Authority;
+  let certificate: string;
+
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
+    authority = new Authority(directory);
+    certificate = authority.issue("server", "/CN=server", { hosts: "IP:127.0.0.1" });
+  });
+
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  const stores = (pem = certificate) => [
+    `ssl.quorum.keyStore.location=${pem}`,
+    `ssl.quorum.trustStore.location=${authority.certificate}`,
+  ];
+
+  function set(server: ServerProcess, step: keyof typeof STEPS): void {
+    const [sslQuorum, portUnification] = STEPS[step];
+    server.set("sslQuorum", String(sslQuorum));
+    server.set("portUnification", String(portUnification));
+  }
+
+  async function restart(ensemble: Ensemble, server: ServerProcess, step: keyof typeof STEPS): Promise<void> {
+    await server.stop();
+    set(server, step);
+    server.start();
+    await ensemble.serves().catch((error: Error) => {
+      throw new Error(`${server.id} to ${step}: ${error.message}\n${ensemble.logs}`);
+    });
+    const zk = connect(ensemble.addresses, { timeoutMs: 15_000 });
+    await zk.create(`/${server.id}-${step}`, null);
+    await zk.close();
+  }
+
+  const apache = apacheClassPath !== null;
+  test.skipIf(!apache)(
+    `are changed to TLS by rolling restarts, including one of Apache's${unless(apache, "Apache ZooKeeper")}`,
+    {
+      timeout: 180_000,
+    },
+    async () => {
+      const kind = ["zoetrope", "zoetrope", "apache"] as const;
+      await using ensemble = await startEnsemble({
+        servers: 3,
+        kind,
+        settings: ["tickTime=1000", ...stores()],
+        start: false,
+      });
+      // Half-way through the migration: one server still connects without TLS.
+      set(ensemble.server(1), "takesBoth");
+      set(ensemble.server(2), "connectsSecurely");
+      set(ensemble.server(3), "connectsSecurely");
+      ensemble.startAll();
+      await ensemble.serves();
+      await restart(ensemble, ensemble.server(1), "connectsSecurely");
+      for (const server of ensemble.servers) await restart(ensemble, server, "onlySecure");
+    },
+  );
+
+  test.skipIf(!apache)(
+    `log in to each other over TLS, including one of Apache's${unless(apache, "Apache ZooKeeper")}`,
+    {
+      timeout: 120_000,
+    },
+    async () => {
+      const jaas = (name: string, password: string): string => {
+        const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+        const file = join(directory, name);
+        writeFileSync(
+          file,
+          `QuorumServer { ${module} user_zk="pw"; }; QuorumLearner { ${module} username="zk" password="${password}"; };`,
+        );
+        return file;
+      };
+      const right = jaas("right.conf", "pw");
+      vi.stubEnv("JAVA_TOOL_OPTIONS", `-Djava.security.auth.login.config=${right}`);
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => `quorum.auth.${key}=true`);
+      const settings = ["tickTime=1000", ...stores(), ...logins, `java.security.auth.login.config=${right}`];
+      const kind = ["zoetrope", "zoetrope", "apache"] as const;
+      await using ensemble = await startEnsemble({ servers: 3, kind, settings, start: false });
+      for (const server of ensemble.servers) set(server, "onlySecure");
+      ensemble.startAll();
+      await ensemble.serves();
+      const [first, second] = ensemble.servers as [ServerProcess, ServerProcess];
+      await first.kill();
+      first.set("java.security.auth.login.config", jaas("wrong.conf", "guess"));
+      first.start();
+      await until("the refusal", () => second.log.includes('SASL user "zk" has a wrong password'));
+      expect(await first.mode()).toBeNull();
+    },
+  );
+
+  test("refuse plain connections and connections without a trusted certificate", { timeout: 90_000 }, async () => {
+    const stranger = new Authority(directory, "stranger").issue("foreign", "/CN=foreign", { hosts: "IP:127.0.0.1" });
+    const elsewhere = authority.issue("elsewhere", "/CN=elsewhere", { hosts: "IP:192.0.2.1" });
+    await using ensemble = await startEnsemble({ servers: 3, settings: stores(), start: false });
+    for (const server of ensemble.servers) set(server, "onlySecure");
+    const [first, second, third] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
+    for (const [pem, message] of [
+      [stranger, 'its certificate of "foreign" is refused'],
+      [elsewhere, "it was made for IP Address:192.0.2.1, not for 127.0.0.1"],
+    ] as const) {
+      third.set("ssl.quorum.keyStore.location", pem);
+      ensemble.startAll();
+      await Promise.all([first.serves(), second.serves()]);
+      await until("the refusal", () => (first.log + second.log).includes(message));
+      expect(await third.mode()).toBeNull();
+      await third.kill();
+    }
+    third.set("ssl.quorum.keyStore.location", certificate);
+    third.start();
+    await ensemble.serves();
+    const zooCfg = readFileSync(join(first.directory, "zoo.cfg"), "utf8");
+    const port = Number(/^server\.1=127\.0\.0\.1:\d+:(\d+)/m.exec(zooCfg)?.[1]);
+    const plain = connectPlain({ host: "127.0.0.1", port }).on("error", () => {});
+    plain.write(Buffer.from("ffffffffffff0000", "hex"));
+    await new Promise((resolve) => plain.once("close", resolve));
+    await until("the refusal", () => first.log.includes("it does not speak TLS"));
+  });
+});
