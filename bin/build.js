@@ -20,7 +20,7 @@ const BUILD = join(ROOT, "build");
 const STAMP = join(BUILD, ".complete");
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
 const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-const BUNDLER = join(ROOT, "bin", "bundle.js");
+const PAGES = join(BUILD, "scripts", "web", "main.js");
 const SOURCES = ["src", "spec", "bin"];
 const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
 const USAGE =
@@ -89,7 +89,7 @@ function run(...script) {
 function compile() {
   const changedMs = sourcesChangedMs();
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
-  run(BUNDLER);
+  run(PAGES);
   mkdirSync(BUILD, { recursive: true });
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);
