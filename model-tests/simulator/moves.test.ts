@@ -8,8 +8,8 @@ import { ObserverMaster } from "../../src/server/replication/observer/observer-m
 import { Openings } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { connectRequest, frame, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { connectRequest, frame, request } from "../../src/testing/support/standalone-server.ts";
 import { framesOf } from "../models/sessions/server-part.ts";
 import { World } from "./world.ts";
 

@@ -7,8 +7,8 @@ import { apacheVersion, unless } from "../../linearizability/cluster/installed.t
 import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
+import { frame } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { frame } from "../../src/testing/support/standalone-server.ts";
 import { onlyPerms, STAGE, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
 import { Dialogue } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";

@@ -3,8 +3,8 @@ import { expect } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { sessionPassword } from "../../src/common/protocol/session-password.ts";
+import { frame, request } from "../../src/testing/support/raw-client.ts";
 import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
-import { frame, request } from "../../src/testing/support/standalone-server.ts";
 import { type Described, describeConnectResponse, describeReply, sessionIn, zxidIn } from "./describe.ts";
 import type { Peer, PeerConnection } from "./peers.ts";
 

@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
-import { type RawClient, StandaloneServer } from "../../src/testing/support/standalone-server.ts";
+import type { RawClient } from "../../src/testing/support/raw-client.ts";
+import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
 import { SESSION_TIMEOUT_MS } from "./dialogue.ts";
 
 export interface PeerConnection {

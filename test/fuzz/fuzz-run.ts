@@ -1,8 +1,9 @@
 /** Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not be affected. */
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { type RawClient, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../src/testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
 import { seeded } from "../../src/testing/support/storage-harness.ts";
 import { HostileRequests } from "./hostile-requests.ts";
 

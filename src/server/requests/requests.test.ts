@@ -4,8 +4,9 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
+import { type RawClient, type Reply, request } from "../../testing/support/raw-client.ts";
 import * as op from "../../testing/support/raw-requests.ts";
-import { type RawClient, type Reply, request, StandaloneServer } from "../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** A server that commits only on request, and a client of it. */

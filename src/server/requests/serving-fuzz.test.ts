@@ -1,8 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
+import { type RawClient, request } from "../../testing/support/raw-client.ts";
 import * as op from "../../testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 /*
  * Whatever clients send, however the network divides it, and whenever the ensemble answers: nothing throws, every reply

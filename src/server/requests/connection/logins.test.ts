@@ -4,8 +4,9 @@ import { answerChallenge, CLIENT_LOGIN } from "../../../common/protocol/digest-m
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const md5 = (bytes: Uint8Array) => createHash("md5").update(bytes).digest();
 const saslUsers = new Map([["bob", "secret"]]);

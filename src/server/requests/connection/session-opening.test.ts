@@ -6,8 +6,9 @@ import { ConnectRequest } from "../../../common/protocol/records.ts";
 import { MOVE_CXID } from "../../../common/protocol/session-move.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
 import { decodeTxn } from "../../../common/protocol/txn.ts";
+import { connectRequest, frame, request } from "../../../testing/support/raw-client.ts";
 import { closeSession, create, getData, ping } from "../../../testing/support/raw-requests.ts";
-import { connectRequest, frame, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const ZEROS = Buffer.alloc(16);
 

@@ -2,8 +2,9 @@ import { expect, test } from "vitest";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const MIB = 2 ** 20;
 const child = (i: number): string => `/a/${i}${"x".repeat(MIB - 1000)}`;

@@ -2,8 +2,9 @@ import { expect, test } from "vitest";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { Stat } from "../../../common/protocol/records.ts";
+import { type RawClient, type Reply, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, type Reply, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const COUNT = 5000;
 

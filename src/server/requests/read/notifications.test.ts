@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
+import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const PATH = `/${"x".repeat(500)}`;
 

@@ -1,8 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 /** Enough nodes for the read-ahead to be used. */
 const NODES = 6000;

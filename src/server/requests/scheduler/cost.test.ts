@@ -3,8 +3,9 @@ import { describe, expect, test } from "vitest";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
+import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const MIB = 2 ** 20;
 

@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { LIMIT_DEFAULTS } from "../../config/keys/limit-keys.ts";
 import { ConnectionThrottle } from "../connection/connection-throttle.ts";
 

@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
+import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, request, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 

@@ -6,8 +6,9 @@ import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../../common/protocol/txn.ts";
+import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;

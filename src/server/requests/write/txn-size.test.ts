@@ -5,8 +5,9 @@ import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
+import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import type { ServingConfig } from "../serving-config.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;

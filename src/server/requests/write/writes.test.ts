@@ -3,8 +3,9 @@ import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { Create2Response, CreateResponse, GetACLResponse, Stat } from "../../../common/protocol/records.ts";
+import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
-import { type RawClient, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { CONTRADICTIONS, onlyPerms, READ_ONLY, STAGE, WRITE_ERRORS } from "../../../testing/support/write-errors.ts";
 
 /** A server with the nodes that the error tables refer to. */
