@@ -1,16 +1,108 @@
 /**
- * Common behaviour of all commands in the repository: `--help` prints the usage, a wrong option is answered with a
- * sentence, and they end silently when their output is closed (`… | head`).
+ * What all command lines of the repository share, on top of commander: wrong usage is answered with a sentence and exit
+ * code 2, and numbers are parsed in one way.
  */
 
 import { parseArgs } from "node:util";
+import { Command, CommanderError, InvalidArgumentError, type OptionValues } from "@commander-js/extra-typings";
 
-/** Invalid arguments; the message is a full sentence. */
+/** Wrong usage that the declaration of the options cannot express; the message is a full sentence. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
 const EXIT_CODE_OF_MISUSE = 2;
+
+/** The parsed options of a command. */
+export type OptionsOf<C extends { opts(): unknown }> = ReturnType<C["opts"]>;
+
+/** The work of a command: receives the declared arguments, then the options, and returns the exit code. */
+type Main<Args extends unknown[], Options> = (...given: [...Args, Options]) => number | Promise<number>;
+
+/** Begins the declaration of a command. `name` is what a user types, such as `npm run bench --`. */
+export function commandLine(name: string, description: string): Command {
+  return new Command(name).description(description).exitOverride().configureOutput({ outputError: printMisuse });
+}
+
+export function setMain<Args extends unknown[], Options extends OptionValues>(
+  command: Command<Args, Options>,
+  main: NoInfer<Main<Args, Options>>,
+): void {
+  command.action(async () => {
+    process.exitCode = await main(...command.processedArgs, command.opts());
+  });
+}
+
+/** Parses the arguments, runs the command and sets `process.exitCode`. Errors other than wrong usage are thrown. */
+export async function execute<Args extends unknown[], Options extends OptionValues>(
+  command: Command<Args, Options>,
+  args: readonly string[],
+): Promise<void> {
+  try {
+    await command.parseAsync(args, { from: "user" });
+  } catch (error) {
+    if (error instanceof UsageError) printMisuse(error.message);
+    else if (!(error instanceof CommanderError)) throw error;
+    // commander also throws after it has printed the help that was asked for.
+    process.exitCode = error instanceof CommanderError && error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
+  }
+}
+
+/**
+ * Runs a development tool with the arguments of this process. It ends silently when its output is closed (`… | head`).
+ *
+ * ```ts
+ * const command = commandLine("npm run x --", "Does x.").argument("[files...]").option("--runs <n>", "…", integer(1), 3);
+ * await runTool(command, (files, { runs }) => 0);
+ * ```
+ */
+export function runTool<Args extends unknown[], Options extends OptionValues>(
+  command: Command<Args, Options>,
+  main: NoInfer<Main<Args, Options>>,
+): Promise<void> {
+  onClosedOutput(() => process.exit());
+  setMain(command, main);
+  return execute(command, process.argv.slice(2));
+}
+
+/** Calls `then` instead of failing when the reader of the output has exited. */
+export function onClosedOutput(then: () => void): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on("error", (error: NodeJS.ErrnoException) => {
+      if (error.code !== "EPIPE") throw error;
+      then();
+    });
+  }
+}
+
+/** Parser of a whole number within inclusive bounds. */
+export function integer(least: number, most = Number.POSITIVE_INFINITY): (text: string) => number {
+  const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`;
+  return numberParser(`a whole number ${range}`, (value) => Number.isInteger(value) && value >= least && value <= most);
+}
+
+/** Parser of a number that may have a fraction. */
+export function atLeast(least: number): (text: string) => number {
+  return numberParser(`a number of at least ${least}`, (value) => value >= least);
+}
+
+export const positive = numberParser("a number above 0", (value) => value > 0);
+
+function numberParser(expected: string, isValid: (value: number) => boolean): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (text.trim() !== "" && Number.isFinite(value) && isValid(value)) return value;
+    throw new InvalidArgumentError(`It must be ${expected}.`);
+  };
+}
+
+/** Turns commander's `error: unknown option '--x'` into a sentence. */
+function printMisuse(message: string): void {
+  const sentence = message.replace(/^error: (.)(.*?)\.?$/m, (_, first, rest) => `${first.toUpperCase()}${rest}.`);
+  process.stderr.write(`${sentence.trimEnd()}\nSee --help.\n`);
+}
+
+// Everything below is being replaced by `commandLine` and `runTool`.
 
 /**
  * `main` receives the arguments and returns the exit code. Errors other than invalid arguments are printed with their
