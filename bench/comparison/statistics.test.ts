@@ -1,24 +1,16 @@
 /** The statistics with simulated measurements: which changes are suspected, and which are not. */
 import { expect, test } from "vitest";
+import { Random } from "../../src/testing/random.ts";
 import { estimateOf, judge, pooled, type Verdict } from "./statistics.ts";
 
-/** A reproducible sequence of random numbers. */
-function numbers(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state * 48271) % 2147483647;
-    return state / 2147483647;
-  };
-}
-
-function normal(random: () => number): number {
-  return Math.sqrt(-2 * Math.log(random())) * Math.cos(2 * Math.PI * random());
+function normal(random: Random): number {
+  return Math.sqrt(-2 * Math.log(random.next())) * Math.cos(2 * Math.PI * random.next());
 }
 
 /** Simulates turns on a shared machine: they vary by 10 %, and every twelfth costs up to twice as much. */
 function compared(seed: number, slower: number): Verdict {
-  const random = numbers(seed);
-  const cost = (): number => Math.exp(0.1 * normal(random)) * (random() < 1 / 12 ? 1 + random() : 1);
+  const random = new Random(seed);
+  const cost = (): number => Math.exp(0.1 * normal(random)) * (random.chance(1 / 12) ? 1 + random.next() : 1);
   const blocks: number[][] = [];
   for (;;) {
     // One pass of three blocks, each in order and in reverse.

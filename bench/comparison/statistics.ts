@@ -4,6 +4,7 @@
  * turns disturbed by short bursts of other processes. Its standard error is derived from the variation between blocks
  * of turns (a bootstrap over blocks).
  */
+import { Random } from "../../src/testing/random.ts";
 
 /** Smaller changes are not reported: the layout of the code in memory alone can cause them between two builds. */
 export const LEAST_NAMED = 0.05;
@@ -84,20 +85,10 @@ function midmean(values: readonly number[]): number {
 
 /** Standard deviation of the estimate when blocks are resampled with replacement. */
 function bootstrapped(blocks: readonly (readonly number[])[]): number {
-  const random = randomNumbers();
-  const estimates = Array.from({ length: RESAMPLED }, () =>
-    midmean(blocks.flatMap(() => blocks[Math.floor(random() * blocks.length)]!)),
-  );
+  // A fixed seed, so that a verdict does not depend on chance.
+  const random = new Random(1);
+  const estimates = Array.from({ length: RESAMPLED }, () => midmean(blocks.flatMap(() => random.pick(blocks))));
   const mean = estimates.reduce((sum, value) => sum + value, 0) / RESAMPLED;
   const variance = estimates.reduce((sum, value) => sum + (value - mean) ** 2, 0) / RESAMPLED;
   return Math.sqrt((variance * blocks.length) / (blocks.length - 1));
-}
-
-/** Always the same sequence, so that a verdict does not depend on chance. */
-function randomNumbers(): () => number {
-  let state = 1;
-  return () => {
-    state = (state * 48271) % 2147483647;
-    return state / 2147483647;
-  };
 }

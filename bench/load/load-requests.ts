@@ -10,6 +10,7 @@ import {
   SetDataRequest,
   SyncRequest,
 } from "../../src/common/protocol/records.ts";
+import { Random } from "../../src/testing/random.ts";
 import {
   dataOf,
   type Mix,
@@ -19,7 +20,6 @@ import {
   preparingRing,
   type RequestRing,
   ROOT,
-  randomNumbers,
   ring,
   writesInRing,
 } from "./requests.ts";
@@ -53,9 +53,9 @@ export function isPrivate(kind: WorkKind): boolean {
 
 export function ringOf(work: Work, session: number): RequestRing {
   const { kind, valueBytes, nodes } = work;
-  const random = randomNumbers(session + 1);
+  const random = new Random(session + 1);
   const value = dataOf(valueBytes);
-  const anyPath = () => nodePath(random() % nodes);
+  const anyPath = () => nodePath(random.below(nodes));
   switch (kind) {
     case "mix":
       return mixedRing(work, session + 1);

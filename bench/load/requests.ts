@@ -7,6 +7,7 @@ import { type SessionId, ZERO_ZXID } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { ConnectRequest, CreateRequest, GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
+import { Random } from "../../src/testing/random.ts";
 
 export const ROOT = "/bench";
 export const OPEN_ACL = [{ perms: 31, scheme: "world", id: "anyone" }];
@@ -42,11 +43,11 @@ export function nodePath(index: number): string {
 
 /** Reads and writes in a pseudo-random order that depends only on the seed. */
 export function mixedRing({ readPercent, valueBytes, nodes }: Mix, seed: number): RequestRing {
-  const random = randomNumbers(seed);
+  const random = new Random(seed);
   const value = dataOf(valueBytes);
   const length = readPercent === 100 ? Math.max(READS_IN_RING, Math.ceil(nodes / 4)) : writesInRing(valueBytes);
   return ring(length, (writer, xid) => {
-    const path = nodePath(random() % nodes);
+    const path = nodePath(random.below(nodes));
     // Evenly distributed, so that short runs have the right percentage too.
     const reads = Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
     writer.int(reads ? OpCode.getData : OpCode.setData);
@@ -128,16 +129,5 @@ export function frame(xid: number, type: number, write: (writer: JuteWriter) => 
 
 /** Data without runs of zeros, so that nothing on the way can compress or skip them. */
 export function dataOf(bytes: number): Buffer {
-  const random = randomNumbers(bytes + 1);
-  return Buffer.from(Uint8Array.from({ length: bytes }, random));
-}
-
-export function randomNumbers(seed: number): () => number {
-  let state = seed * 2 + 1;
-  return () => {
-    state ^= state << 13;
-    state ^= state >>> 17;
-    state ^= state << 5;
-    return state >>> 8;
-  };
+  return new Random(bytes + 1).bytes(bytes);
 }

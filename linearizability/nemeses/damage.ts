@@ -15,8 +15,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
+import type { Random } from "../../src/testing/random.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Random } from "../cluster/random.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

@@ -5,10 +5,10 @@
  */
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import type { Random } from "../../src/testing/random.ts";
 import { killTraced, noteWrites, straceLacks } from "../cluster/disk/strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "../cluster/disk/unsynced.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Random } from "../cluster/random.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

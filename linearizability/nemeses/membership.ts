@@ -62,10 +62,7 @@ const strangers: Nemesis = {
     const one = (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
       const { ports } = random.pick(cluster.members);
-      return say(
-        ports[port],
-        nonsense(port, cluster.ids, () => random.next()),
-      );
+      return say(ports[port], nonsense(port, cluster.ids, random));
     };
     await field.fault(cluster.ids, `${STRANGERS} strangers at a time at the ports between servers`, {
       inject: () => {},

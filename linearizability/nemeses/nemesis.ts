@@ -3,9 +3,9 @@
  * recorded in the history.
  */
 import { setTimeout as wait } from "node:timers/promises";
+import type { Random } from "../../src/testing/random.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Random } from "../cluster/random.ts";
 import type { Settings } from "../cluster/settings.ts";
 import type { Recorder } from "../run/recorder.ts";
 import type { Stage } from "../workloads/workload-context.ts";

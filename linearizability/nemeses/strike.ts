@@ -1,5 +1,5 @@
 /** Runs one strike of any nemesis. */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 
 export interface Strike {

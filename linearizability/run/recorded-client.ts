@@ -18,7 +18,7 @@ import {
 } from "../../src/client/index.ts";
 import { systemWorld } from "../../src/client/system-world.ts";
 import type { Reporter } from "../../src/common/io/environment.ts";
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { Arguments, Connection, Line, Operation, Result, WatchEvent, Where } from "../history/format.ts";
 import { CLIENT_OPERATIONS } from "./client-operations.ts";
 import type { Recorder } from "./recorder.ts";

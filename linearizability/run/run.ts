@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { Random } from "../../src/testing/random.ts";
 import { Cluster } from "../cluster/cluster.ts";
-import { Random } from "../cluster/random.ts";
 import { type Settings, systemName, TICK_MS } from "../cluster/settings.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, type RunManifest, type ServerLine } from "../history/format.ts";
 import { recordLeftFiles } from "../history/left-files.ts";

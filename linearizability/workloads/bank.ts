@@ -1,5 +1,5 @@
 /** A bank: each transaction transfers money between accounts, and the total must be the same at every zxid. */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { prepare, type Workload } from "./workload-context.ts";
 

@@ -4,7 +4,7 @@
  * cheap. Acknowledged data must survive every restart, and a record that is too long must not affect other clients.
  */
 
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { AclRecord } from "../history/format.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, type PrivateLinks, prepare, type Stage, several, type Workload } from "./workload-context.ts";
@@ -57,13 +57,7 @@ export const limits: Workload = {
 
 async function write({ zk }: RecordedClient, random: Random, value: string): Promise<void> {
   const key = random.int(1, KEYS);
-  switch (
-    random.weighted([
-      [60, "data"],
-      [20, "acl"],
-      [20, "multi"],
-    ])
-  ) {
+  switch (random.weighted({ data: 60, acl: 20, multi: 20 })) {
     case "data": {
       const path = `${ROOT}/d${key}`;
       // The rest of the request has about 30 bytes, so one in ten requests is too long and the server closes the

@@ -3,7 +3,7 @@
  * node, so that its history is small enough for the search. If a connection breaks in the middle, the applied requests
  * must be a prefix.
  */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, prepare, type Stage, several, type Workload } from "./workload-context.ts";
 
@@ -39,18 +39,18 @@ async function fire(stage: Stage, client: RecordedClient, random: Random, burst:
     const some = made.length > 0 ? random.pick(made) : `${home}/none`;
     const value = String(i);
     switch (
-      random.weighted([
-        [22, "create"],
-        [14, "append"],
-        [16, "set"],
-        [14, "get"],
-        [10, "exists"],
-        [8, "children"],
-        [8, "remove"],
-        [4, "sequential"],
-        [3, "multi"],
-        [1, "sync"],
-      ])
+      random.weighted({
+        create: 22,
+        append: 14,
+        set: 16,
+        get: 14,
+        exists: 10,
+        children: 8,
+        remove: 8,
+        sequential: 4,
+        multi: 3,
+        sync: 1,
+      })
     ) {
       case "create":
         made.push(own);

@@ -2,7 +2,7 @@
  * Registers: get, set, and compare-and-set by version on nodes below /register. A key is abandoned after a random
  * number of operations, so that its history is small enough for the search and keys do not end at the same time.
  */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
 
@@ -59,16 +59,7 @@ async function work(stage: Stage, client: RecordedClient, random: Random, keys: 
       else versions.set(key, 0);
       return;
     }
-    switch (
-      random.weighted([
-        [35, "get"],
-        [12, "syncedGet"],
-        [20, "set"],
-        [28, "cas"],
-        [4, "exists"],
-        [1, "remove"],
-      ])
-    ) {
+    switch (random.weighted({ get: 35, syncedGet: 12, set: 20, cas: 28, exists: 4, remove: 1 })) {
       case "get":
         versions.set(key, (await zk.getData(key)).stat.version);
         break;

@@ -3,7 +3,7 @@
  * expired. Each creates ephemeral nodes below its own parent, which must be deleted with the session. Separate parents
  * keep the search feasible, since half of the requests have an unknown result.
  */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, type PrivateLinks, prepare, type Stage, several, type Workload } from "./workload-context.ts";
 
@@ -51,12 +51,7 @@ async function live(stage: Stage, random: Random, links: PrivateLinks, homes: st
   if (before !== ROOT) await attempt(() => client.zk.delete(before));
   for (let i = random.int(1, 3); i > 0 && client.alive && stage.running; i--) await leaveNode(client, random, home, i);
   for (let act = 0; act < 4 && client.alive && stage.running; act++) {
-    const end: End = random.weighted([
-      [30, "close"],
-      [20, "expire"],
-      [35, "move"],
-      [15, "nearly"],
-    ]);
+    const end: End = random.weighted({ close: 30, expire: 20, move: 35, nearly: 15 });
     if (end === "close") break;
     await disturb(stage, client, random, links, home, end);
   }

@@ -20,11 +20,7 @@ export const set: Workload = {
         await stage.paced(PER_SECOND, random, client, async () => {
           const { zk } = client;
           const parent = `${ROOT}/s${position.set}`;
-          const choice = random.weighted([
-            [90, "add"],
-            [6, "read"],
-            [4, "syncedRead"],
-          ]);
+          const choice = random.weighted({ add: 90, read: 6, syncedRead: 4 });
           if (choice === "add") {
             await openNext(stage, position, async (path) => void (await attempt(() => zk.create(path))));
             await zk.create(`${parent}/${client.proc}.${++element}`, String(element));

@@ -3,7 +3,7 @@
  * again when they have fired, on whichever connection it has then; some also have persistent ones. After some hundred
  * operations all clients move to a new set of nodes, so that each history is small enough for the search.
  */
-import type { Random } from "../cluster/random.ts";
+import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
 
@@ -89,15 +89,7 @@ async function clear({ zk }: RecordedClient, { nodes, branches }: Ground): Promi
 async function change({ zk }: RecordedClient, random: Random, ground: Ground, data: string): Promise<void> {
   const { nodes, branches } = ground;
   const path = random.chance(0.7) ? random.pick(nodes) : `${random.pick(branches)}/n${random.int(0, 2)}`;
-  switch (
-    random.weighted([
-      [30, "create"],
-      [40, "set"],
-      [20, "remove"],
-      [5, "again"],
-      [5, "multi"],
-    ])
-  ) {
+  switch (random.weighted({ create: 30, set: 40, remove: 20, again: 5, multi: 5 })) {
     case "create":
       await zk.create(path, data, { ephemeral: random.chance(0.15) });
       break;

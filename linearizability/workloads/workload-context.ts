@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as wait } from "node:timers/promises";
 import { ZooKeeperError } from "../../src/client/index.ts";
-import { Random } from "../cluster/random.ts";
+import { Random } from "../../src/testing/random.ts";
 import type { Settings } from "../cluster/settings.ts";
 import { RecordedClient } from "../run/recorded-client.ts";
 import type { Recorder } from "../run/recorder.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { always, neverStep, sometimes } from "./model.ts";
 import { plainModel } from "./plain-model.ts";
-import { randomOf, randomWalks } from "./random-walk.ts";
+import { randomWalks } from "./random-walk.ts";
 
 /** A random walk on a line that takes many steps to get far. */
 function line(far: number) {
@@ -37,14 +37,4 @@ test("the same seed gives the same search", () => {
   const once = randomWalks(line(6), { seed: 3, walks: 5, maxSteps: 50 });
   const again = randomWalks(line(6), { seed: 3, walks: 5, maxSteps: 50 });
   expect({ ...again, seconds: 0 }).toEqual({ ...once, seconds: 0 });
-});
-
-test("each successor is chosen with about the same probability", () => {
-  const random = randomOf(1);
-  const buckets = new Array<number>(10).fill(0);
-  for (let i = 0; i < 100_000; i++) {
-    const bucket = Math.floor(random() * 10);
-    buckets[bucket] = (buckets[bucket] as number) + 1;
-  }
-  for (const count of buckets) expect(Math.abs(count - 10_000)).toBeLessThan(500);
 });

@@ -3,6 +3,7 @@
  * breadth-first search reaches too late. The same seed gives the same runs.
  */
 
+import { Random } from "../../src/testing/random.ts";
 import { Fingerprinter } from "./fingerprint.ts";
 import type { Model, StateProperty, Words } from "./model.ts";
 import { type Counterexample, counterexampleAt } from "./trace.ts";
@@ -52,7 +53,7 @@ class Walker<State> {
   steps = 0;
   readonly reached: boolean[];
   readonly #model: Model<State>;
-  readonly #random: () => number;
+  readonly #random: Random;
   readonly #fingerprinter: Fingerprinter;
   readonly #words: Words;
   readonly #chosen: Words;
@@ -61,7 +62,7 @@ class Walker<State> {
 
   constructor(model: Model<State>, seed: number) {
     this.#model = model;
-    this.#random = randomOf(seed);
+    this.#random = new Random(seed);
     this.#fingerprinter = new Fingerprinter(model.pools, null);
     this.#words = new Int32Array(model.width);
     this.#chosen = new Int32Array(model.width);
@@ -114,7 +115,7 @@ class Walker<State> {
     const choice = { ordinal: -1, action: -1 };
     emitAll((words, action) => {
       count += 1;
-      if (this.#random() * count >= 1) return;
+      if (this.#random.next() * count >= 1) return;
       choice.ordinal = count - 1;
       choice.action = action;
       this.#chosen.set(words);
@@ -135,15 +136,4 @@ function withoutDetours(ordinals: readonly number[], marks: readonly string[]): 
   for (let at = 0; at < ordinals.length; at = marks.lastIndexOf(marks[at] as string) + 1)
     kept.push(ordinals[at] as number);
   return kept;
-}
-
-/** mulberry32: uniform in [0, 1). */
-export function randomOf(seed: number): () => number {
-  let state = seed | 0;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
-  };
 }

@@ -5,6 +5,7 @@
  */
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { Random } from "../../src/testing/random.ts";
 import type { Fault } from "./faults.ts";
 import { intrude } from "./invalid-messages.ts";
 import { handOverOften } from "./leadership-transfers.ts";
@@ -80,11 +81,11 @@ class ChaosRun {
   constructor(options: ChaosOptions) {
     this.#options = options;
     // The configuration of the run depends on the seed too.
-    const shape = new World({ seed: options.seed ^ 0x5eed, servers: 1 }).random;
-    const servers = shape() < 0.7 ? 3 : 5;
-    const observers = (shape() < 0.2 ? 1 : 0) + (options.observers === true ? 2 : 0);
-    const slowNetwork = shape() < 0.3;
-    const smallWindow = shape() < 0.3;
+    const shape = Random.of(options.seed, "shape");
+    const servers = shape.chance(0.7) ? 3 : 5;
+    const observers = (shape.chance(0.2) ? 1 : 0) + (options.observers === true ? 2 : 0);
+    const slowNetwork = shape.chance(0.3);
+    const smallWindow = shape.chance(0.3);
     this.#mix = new Map<Fault, number>();
     for (const fault of [
       "kill",
@@ -97,13 +98,13 @@ class ChaosRun {
       "badDisk",
       "silence",
     ] as const) {
-      if (shape() < 0.6) this.#mix.set(fault, 0.2 + shape());
+      if (shape.chance(0.6)) this.#mix.set(fault, 0.2 + shape.next());
     }
     if (this.#mix.size === 0) this.#mix.set("powerLoss", 1);
     // Drawn after everything else, so that runs without these options do not change.
     const resized = options.resized ?? false;
-    if (resized) this.#mix.set("resize", 0.5 + shape());
-    if (options.strangers === true) this.#mix.set("strangers", 0.5 + shape());
+    if (resized) this.#mix.set("resize", 0.5 + shape.next());
+    if (options.strangers === true) this.#mix.set("strangers", 0.5 + shape.next());
     const listed = resized ? SMALL.length : servers + observers;
     this.#members = Array.from({ length: listed }, (_, i) => i + 1);
     this.#world = new World({
@@ -118,7 +119,7 @@ class ChaosRun {
         ...(slowNetwork ? { minDelayMs: 1, maxDelayMs: 40 } : { minDelayMs: 0.1, maxDelayMs: 2 }),
         torn: true,
       },
-      disk: shape() < 0.3 ? { minDelayMs: 0.5, maxDelayMs: 30 } : { minDelayMs: 0.05, maxDelayMs: 2 },
+      disk: shape.chance(0.3) ? { minDelayMs: 0.5, maxDelayMs: 30 } : { minDelayMs: 0.05, maxDelayMs: 2 },
       ...(options.traced === undefined ? {} : { traced: options.traced }),
       config: [
         smallWindow ? "commitLogCount=5\nsnapCount=40\npreAllocSize=64" : "preAllocSize=64",
@@ -152,7 +153,7 @@ class ChaosRun {
     await world.run(2000);
     while (world.clock.nowMs < end && this.#violations.length === 0) {
       await this.#fault();
-      await world.run(200 + world.random() * 3000);
+      await world.run(200 + world.random.next() * 3000);
       this.#observe();
     }
     await this.#heal();
@@ -203,7 +204,7 @@ class ChaosRun {
         if (!["ConnectionLoss", "NodeExists", "BadVersion", "NoNode"].includes(name))
           this.#violations.push(`client ${number}: ${String(error)}`);
       }
-      await this.#pause(20 + this.#world.random() * 100);
+      await this.#pause(20 + this.#world.random.next() * 100);
     }
   }
 
@@ -232,23 +233,15 @@ class ChaosRun {
   }
 
   #pickFault(): Fault {
-    const { random } = this.#world;
-    let total = 0;
-    for (const weight of this.#mix.values()) total += weight;
-    let at = random() * total;
-    for (const [fault, weight] of this.#mix) {
-      at -= weight;
-      if (at <= 0) return fault;
-    }
-    return [...this.#mix.keys()][0] as Fault;
+    return this.#world.random.weighted<Fault>(Object.fromEntries(this.#mix));
   }
 
   #pickServer(): SimServer {
     const { random } = this.#world;
     const servers = this.#running();
     // Leaders are chosen more often, since their failure has the largest effect.
-    const leader = random() < 0.4 ? this.#world.leader() : undefined;
-    return leader ?? (servers[Math.floor(random() * servers.length)] as SimServer);
+    const leader = random.chance(0.4) ? this.#world.leader() : undefined;
+    return leader ?? random.pick(servers);
   }
 
   async #fault(): Promise<void> {
@@ -260,17 +253,17 @@ class ChaosRun {
     switch (fault) {
       case "kill":
       case "powerLoss": {
-        const victims = random() < 0.25 ? this.#running() : [server];
+        const victims = random.chance(0.25) ? this.#running() : [server];
         this.#log(`${fault} ${victims.map((victim) => victim.name).join(" ")}`);
         for (const victim of victims) victim.crash(fault === "powerLoss");
-        await world.run(random() * 1500);
+        await world.run(random.next() * 1500);
         for (const victim of victims) if (!victim.running) victim.start();
         return;
       }
       case "pause": {
         this.#log(`pause ${server.name}`);
         server.pause();
-        await world.run(500 + random() * 6000);
+        await world.run(500 + random.next() * 6000);
         server.resume();
         return;
       }
@@ -278,8 +271,8 @@ class ChaosRun {
         const other = this.#pickServer();
         this.#log(`cut ${server.name} > ${other.name}`);
         world.network.cut(server.name, other.name);
-        if (random() < 0.5) world.network.cut(other.name, server.name);
-        await world.run(random() * 5000);
+        if (random.chance(0.5)) world.network.cut(other.name, server.name);
+        await world.run(random.next() * 5000);
         world.network.heal();
         return;
       }
@@ -290,7 +283,7 @@ class ChaosRun {
           world.network.cut(server.name, other.name);
           world.network.cut(other.name, server.name);
         }
-        await world.run(random() * 6000);
+        await world.run(random.next() * 6000);
         world.network.heal();
         return;
       }
@@ -310,13 +303,13 @@ class ChaosRun {
         this.#log("strangers");
         return intrude(world, () => this.#pickServer(), this.#members);
       case "silence": {
-        const client = `c${1 + Math.floor(random() * this.#clients.length)}`;
+        const client = `c${1 + random.below(this.#clients.length)}`;
         this.#log(`silence ${client}`);
         for (const other of world.servers) {
           world.network.cut(client, other.name);
           world.network.cut(other.name, client);
         }
-        await world.run(random() * 8000);
+        await world.run(random.next() * 8000);
         world.network.heal();
         return;
       }
@@ -329,15 +322,15 @@ class ChaosRun {
     const { random } = world;
     if (!server.running) return;
     this.#log(`badDisk ${server.name}`);
-    const likelihood = random();
-    const code = random() < 0.5 ? "ENOSPC" : "EIO";
+    const likelihood = random.next();
+    const code = random.chance(0.5) ? "ENOSPC" : "EIO";
     server.disk.fault = (effect) =>
-      effect.type === "disk.write" && random() < likelihood ? { code, torn: random() < 0.5 } : null;
-    await world.run(random() * 3000);
+      effect.type === "disk.write" && random.chance(likelihood) ? { code, torn: random.chance(0.5) } : null;
+    await world.run(random.next() * 3000);
     server.disk.fault = null;
     if (server.running) return;
     this.#log(`${server.name} has stopped: ${server.exit?.reason}`);
-    if (random() < 0.5) await world.run(random() * 2000);
+    if (random.chance(0.5)) await world.run(random.next() * 2000);
     server.start();
   }
 
@@ -352,17 +345,17 @@ class ChaosRun {
     const before = this.#members;
     const members = before.length === SMALL.length ? LARGE : SMALL;
     this.#members = members;
-    const order = LARGE.map((id) => ({ id, at: random() })).sort((a, b) => a.at - b.at);
-    this.#log(`resize to ${members.length} servers, in the order ${order.map(({ id }) => id).join(" ")}`);
-    const hurried = random() < 0.3;
-    for (const { id } of order) {
+    const order = random.shuffled(LARGE);
+    this.#log(`resize to ${members.length} servers, in the order ${order.join(" ")}`);
+    const hurried = random.chance(0.3);
+    for (const id of order) {
       const server = world.server(id);
-      server.crash(random() < 0.3);
+      server.crash(random.chance(0.3));
       if (members.includes(id)) {
         world.relist(id, members);
         server.start();
       }
-      if (!hurried) await world.run(random() * 3000);
+      if (!hurried) await world.run(random.next() * 3000);
     }
   }
 

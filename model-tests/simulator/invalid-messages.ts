@@ -11,7 +11,7 @@ const VISITS = 20;
 export async function intrude(world: World, pick: () => SimServer, voters: readonly number[]): Promise<void> {
   const { network, random } = world;
   for (let i = 0; i < VISITS; i++) {
-    const port = random() < 0.5 ? "quorum" : "election";
+    const port = random.chance(0.5) ? "quorum" : "election";
     const bytes = nonsense(port, voters, random);
     const stream = network.connect(`${pick().name}:${PORTS[port]}`, {
       host: HOST,
@@ -19,7 +19,7 @@ export async function intrude(world: World, pick: () => SimServer, voters: reado
       data: () => {},
       closed: () => {},
     });
-    await world.run(random() * 200);
+    await world.run(random.next() * 200);
   }
   network.crash(HOST);
 }

@@ -120,7 +120,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
     world.clock.after(timeoutMs / 30, work);
   };
   work();
-  await world.run(timeoutMs * (1 + world.random()));
+  await world.run(timeoutMs * (1 + world.random.next()));
   strike({ world, home, leader });
   const isFree = () => world.serving().some(({ server }) => !server?.database.sessions.has(session));
   if (!(await world.until(isFree, 3 * timeoutMs))) return saved ? world.complaints() : ["the session never expired"];

@@ -23,7 +23,6 @@ export interface LimitsOptions {
 
 export async function writeNearLimits({ world, opened, working, created, wrong }: LimitsOptions): Promise<void> {
   const { clock, random } = world;
-  const between = (from: number, to: number): number => from + Math.floor(random() * (to - from + 1));
   const attempt = async (act: () => Promise<unknown>): Promise<void> => {
     try {
       await act();
@@ -38,11 +37,11 @@ export async function writeNearLimits({ world, opened, working, created, wrong }
     for (let i = 0; i < 6 && working(); i++) {
       const path = `/limits-${life}-${i}`;
       await attempt(async () => {
-        if (i % 2 === 0) await zk.create(path, Buffer.alloc(between(JUTE_MAX_BUFFER - 150, JUTE_MAX_BUFFER), "x"));
-        else await zk.create(path, null, { acl: growing(between(5, 25)) });
+        if (i % 2 === 0) await zk.create(path, Buffer.alloc(random.int(JUTE_MAX_BUFFER - 150, JUTE_MAX_BUFFER), "x"));
+        else await zk.create(path, null, { acl: growing(random.int(5, 25)) });
         created(path);
       });
-      await new Promise<void>((resolve) => clock.after(random() * 300, resolve));
+      await new Promise<void>((resolve) => clock.after(random.next() * 300, resolve));
     }
     const owned = Array.from({ length: EPHEMERALS }, (_, i) => `/${LONG_NAME}${life}-${i}`);
     await Promise.all(owned.map((path) => attempt(() => zk.create(path, null, { ephemeral: true }))));

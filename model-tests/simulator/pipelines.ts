@@ -43,7 +43,7 @@ export async function writeInPipelines(options: PipelineOptions): Promise<void> 
         const lost = (await Promise.allSettled(answers)).find((answer) => answer.status === "rejected");
         if (lost !== undefined) throw lost.reason;
         answered();
-        await new Promise<void>((wake) => void world.clock.after(world.random() * pauseMs, wake));
+        await new Promise<void>((wake) => void world.clock.after(world.random.next() * pauseMs, wake));
       }
     } catch (error) {
       const { name } = error as Error;

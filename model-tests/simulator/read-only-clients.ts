@@ -43,7 +43,7 @@ async function readAt(server: string, options: ReadOnlyClientOptions): Promise<v
         if (!["ConnectionLoss", "SessionExpired", "NoNode", "NotReadOnly"].includes(name))
           wrong(`${server}: ${String(error)}`);
       }
-      await new Promise<void>((wake) => void world.clock.after(50 + world.random() * 100, wake));
+      await new Promise<void>((wake) => void world.clock.after(50 + world.random.next() * 100, wake));
     }
     void zk.close();
   }

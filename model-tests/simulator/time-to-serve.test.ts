@@ -13,9 +13,9 @@ test("an ensemble whose servers start one by one serves shortly after the last s
   const late: string[] = [];
   for (const seed of [10, 36, 39, 45, 49, 61, 67, 69, 79]) {
     const world = new World({ seed, servers: seed % 4 === 0 ? 5 : 3, network: { minDelayMs: 4, maxDelayMs: 12 } });
-    const waiting = [...world.servers].sort(() => world.random() - 0.5);
+    const waiting = world.random.shuffled(world.servers);
     for (const server of waiting) {
-      await world.run(world.random() * 60);
+      await world.run(world.random.next() * 60);
       server.start();
     }
     if (!(await world.until(() => world.serving().length === world.servers.length, SOON_MS))) late.push(`seed ${seed}`);

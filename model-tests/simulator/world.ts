@@ -10,10 +10,11 @@ import type { Report } from "../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
 import { clientWorld } from "../../src/testing/host/client-world.ts";
-import { randomFrom, VirtualClock } from "../../src/testing/host/clock.ts";
+import { VirtualClock } from "../../src/testing/host/clock.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimNetwork } from "../../src/testing/host/network.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
+import { Random } from "../../src/testing/random.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 
 export interface WorldOptions {
@@ -47,7 +48,7 @@ const CLIENT_PORT = 2181;
 
 export class World {
   readonly clock = new VirtualClock();
-  readonly random: () => number;
+  readonly random: Random;
   readonly network: SimNetwork;
   readonly servers: readonly SimServer[];
   /** `s1:2181,s2:2181,…` */
@@ -58,7 +59,7 @@ export class World {
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    const random = randomFrom(options.seed);
+    const random = new Random(options.seed);
     this.random = random;
     const { clock } = this;
     const network: NonNullable<WorldOptions["network"]> = options.network ?? { minDelayMs: 0.1, maxDelayMs: 1 };
@@ -77,7 +78,7 @@ export class World {
           disk: new FakeDisk({ random }),
           random,
           memory: poisonedMemory(clock, random, network.torn === true),
-          diskDelayMs: () => disk.minDelayMs + random() * (disk.maxDelayMs - disk.minDelayMs),
+          diskDelayMs: () => disk.minDelayMs + random.next() * (disk.maxDelayMs - disk.minDelayMs),
           report: (server, report) => this.reports.push({ atMs: clock.nowMs, server: server.name, report }),
           ...(options.observed === undefined ? {} : { observed: options.observed }),
           ...(options.traced === undefined ? {} : { traced: options.traced }),

@@ -20,10 +20,10 @@ import { type Duration, milliseconds } from "./duration.ts";
 import { CLIENT_PORT, memberConfig } from "./ensemble-config.ts";
 import { PassingClock } from "./host/auto-advancing-clock.ts";
 import { clientWorld } from "./host/client-world.ts";
-import { randomFrom } from "./host/clock.ts";
 import { FakeDisk } from "./host/fake-disk.ts";
 import { SimNetwork } from "./host/network.ts";
 import { SimServer } from "./host/sim-server.ts";
+import { Random } from "./random.ts";
 import { type Gateway, openGateways } from "./system/ports.ts";
 import { everyMoment } from "./system/real-time.ts";
 import { fillTree, readTree, type Tree } from "./tree.ts";
@@ -113,7 +113,7 @@ export class TestEnsemble implements AsyncDisposable {
 
   private constructor(options: EnsembleOptions, gateways: readonly Gateway[]) {
     const { servers: voters = 1, observers = 0, seed = 1, config = "" } = options;
-    const random = randomFrom(seed);
+    const random = new Random(seed);
     const clients = new Set<ClientInputs>();
     const clock = new PassingClock(() => {
       for (const client of clients) if (client.pending > 0) return true;

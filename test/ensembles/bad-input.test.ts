@@ -19,6 +19,7 @@ import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ense
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import { Random } from "../../src/testing/random.ts";
 
 /** Everything received until the server closes; undefined if the connection is still open after 3 s. */
 function exchange(port: number, ...chunks: readonly Buffer[]): Promise<Buffer | undefined> {
@@ -69,13 +70,7 @@ const request = (xid: number, op: number, ...body: readonly Buffer[]) => frame(i
 
 /** Reproducible invalid data. */
 function garbage(length: number, seed = 1): Buffer {
-  const bytes = Buffer.alloc(length);
-  let state = seed;
-  for (let i = 0; i < length; i++) {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    bytes[i] = state >>> 24;
-  }
-  return bytes;
+  return new Random(seed).bytes(length);
 }
 
 describe("invalid input from clients", () => {

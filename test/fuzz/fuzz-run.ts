@@ -1,10 +1,10 @@
 /** Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not be affected. */
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { Random } from "../../src/testing/random.ts";
 import { type RawClient, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
-import { seeded } from "../../src/testing/support/storage-harness.ts";
 import { HostileRequests } from "./hostile-requests.ts";
 
 const HOSTILE_CLIENTS = 5;
@@ -42,7 +42,7 @@ class FuzzRun {
   requests = 0;
   answers = 0;
   longestTurnMs = 0;
-  readonly #random: () => number;
+  readonly #random: Random;
   readonly #hostile: HostileRequests;
   readonly #server = new StandaloneServer({
     clientMemoryBytes: MEMORY_BYTES,
@@ -53,7 +53,7 @@ class FuzzRun {
   readonly #clients: RawClient[] = [];
 
   constructor(seed: number) {
-    this.#random = seeded(seed);
+    this.#random = new Random(seed);
     this.#hostile = new HostileRequests(this.#random);
     this.#must(this.#witness.one(...op.create("/witness")).err === ErrorCode.OK, "the witness has a node");
     for (let i = 0; i < HOSTILE_CLIENTS; i++) this.#clients.push(this.#server.connect(40_000));
@@ -61,9 +61,9 @@ class FuzzRun {
   }
 
   step(): void {
-    const at = this.#hostile.below(HOSTILE_CLIENTS);
+    const at = this.#random.below(HOSTILE_CLIENTS);
     this.#timed(() => this.#ask(at));
-    this.#timed(() => this.#server.commit(this.#hostile.below(20)));
+    this.#timed(() => this.#server.commit(this.#random.below(20)));
     this.#timed(() => this.#server.endTurn());
     this.#witnesses();
   }
@@ -93,12 +93,12 @@ class FuzzRun {
       return;
     }
     const frames: Buffer[] = [];
-    for (let left = this.#hostile.below(MOST_PIPELINED); left >= 0; left--) {
+    for (let left = this.#random.below(MOST_PIPELINED); left >= 0; left--) {
       const [type, write] = this.#hostile.next();
       frames.push(request(++this.requests, type, write));
     }
     const bytes = Buffer.concat(frames);
-    const cut = this.#hostile.below(bytes.length);
+    const cut = this.#random.below(bytes.length);
     client.send(bytes.subarray(0, cut));
     if (!client.closed) client.send(bytes.subarray(cut));
     // Some clients read slowly, some never.

@@ -2,10 +2,8 @@
 import type { Acl } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { Random } from "../../src/testing/random.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-
-/** In [0, 1). */
-export type Random = () => number;
 
 const COUNTS = [0, 1, 2, 30, 700, 6000];
 const LENGTHS = [1, 20, 900, 30_000, 400_000];
@@ -28,22 +26,18 @@ export class HostileRequests {
     const writer = new JuteWriter();
     write(writer);
     const record = Buffer.from(writer.take().subarray(0, MOST_BYTES));
-    if (record.length >= 4 && this.#random() < 0.15) {
-      const at = this.#below(Math.min(record.length - 3, 200));
-      record.writeInt32BE(this.#one(HOSTILE_INTS), at);
+    if (record.length >= 4 && this.#random.chance(0.15)) {
+      const at = this.#random.below(Math.min(record.length - 3, 200));
+      record.writeInt32BE(this.#random.pick(HOSTILE_INTS), at);
     }
     return [type, (w) => w.raw(record)];
   }
 
-  below(end: number): number {
-    return this.#below(end);
-  }
-
   #request(): op.RawRequest {
     const path = this.#path();
-    switch (this.#below(16)) {
+    switch (this.#random.below(16)) {
       case 0:
-        return op.create(path, { data: Buffer.alloc(this.#length()), flags: this.#below(4) });
+        return op.create(path, { data: Buffer.alloc(this.#length()), flags: this.#random.below(4) });
       case 1:
         return op.create(path, { acl: this.#acl() });
       case 2:
@@ -60,19 +54,19 @@ export class HostileRequests {
           OpCode.multiRead,
         );
       case 7:
-        return op.setWatches(this.#below(9), this.#paths(), this.#paths(), this.#paths());
+        return op.setWatches(this.#random.below(9), this.#paths(), this.#paths(), this.#paths());
       case 8:
-        return op.addWatch(path, this.#one([AddWatchMode.persistent, AddWatchMode.persistentRecursive, 7]));
+        return op.addWatch(path, this.#random.pick([AddWatchMode.persistent, AddWatchMode.persistentRecursive, 7]));
       case 9:
-        return op.plain(this.#one([OpCode.getEphemerals, OpCode.getAllChildrenNumber]), path);
+        return op.plain(this.#random.pick([OpCode.getEphemerals, OpCode.getAllChildrenNumber]), path);
       case 10:
-        return op.auth("digest", `user${this.#below(400)}:x`);
+        return op.auth("digest", `user${this.#random.below(400)}:x`);
       case 11:
         return op.sync(path);
       case 12:
         return op.getAcl(path);
       case 13:
-        return op.removeWatches(path, this.#below(5));
+        return op.removeWatches(path, this.#random.below(5));
       case 14:
         return op.ping;
       default:
@@ -81,25 +75,25 @@ export class HostileRequests {
   }
 
   #read(path: string): op.RawRequest {
-    const watch = this.#random() < 0.5;
-    return this.#one([op.getData(path, watch), op.exists(path, watch), op.getChildren(path, watch)]);
+    const watch = this.#random.chance(0.5);
+    return this.#random.pick([op.getData(path, watch), op.exists(path, watch), op.getChildren(path, watch)]);
   }
 
   /** Mostly changes that succeed together: new names below the root. */
   #changes(): op.RawRequest[] {
-    const prefix = `/m${this.#below(1000)}-`;
+    const prefix = `/m${this.#random.below(1000)}-`;
     let made = 0;
     return this.#many(() => {
       const path = `${prefix}${made++}`;
-      return this.#random() < 0.001 ? op.check(path) : op.create(path, { flags: this.#random() < 0.5 ? 1 : 0 });
+      return this.#random.chance(0.001) ? op.check(path) : op.create(path, { flags: this.#random.chance(0.5) ? 1 : 0 });
     });
   }
 
   #acl(): Acl[] {
     return this.#many((i) => {
-      const scheme = this.#one(["auth", "digest", "digest", "ip", "world"]);
+      const scheme = this.#random.pick(["auth", "digest", "digest", "ip", "world"]);
       const id = { auth: "", digest: `u${i}:x`, ip: `10.0.${i % 256}.0/24`, world: "anyone" }[scheme] as string;
-      return { perms: 1 + this.#below(31), scheme, id };
+      return { perms: 1 + this.#random.below(31), scheme, id };
     });
   }
 
@@ -109,15 +103,15 @@ export class HostileRequests {
 
   /** Usually one of a few short paths, so that requests affect each other's nodes. */
   #path(): string {
-    const kind = this.#random();
-    if (kind < 0.9) return `/${this.#one(NAMES)}`;
-    if (kind < 0.97) return `/${this.#one(NAMES)}/${this.#one(NAMES)}`;
+    const kind = this.#random.next();
+    if (kind < 0.9) return `/${this.#random.pick(NAMES)}`;
+    if (kind < 0.97) return `/${this.#random.pick(NAMES)}/${this.#random.pick(NAMES)}`;
     const length = this.#length();
     return kind < 0.985 ? `/${"x".repeat(length)}` : "/a".repeat(Math.ceil(length / 2));
   }
 
   #many<T>(make: (index: number) => T): T[] {
-    const count = this.#one(COUNTS);
+    const count = this.#random.pick(COUNTS);
     const values: T[] = [];
     for (let i = 0; i < count; i++) values.push(make(i));
     return values;
@@ -125,14 +119,6 @@ export class HostileRequests {
 
   /** Prefers small lengths. */
   #length(): number {
-    return this.#one(LENGTHS.slice(0, 1 + this.#below(LENGTHS.length)));
-  }
-
-  #below(end: number): number {
-    return Math.floor(this.#random() * end);
-  }
-
-  #one<T>(choices: readonly T[]): T {
-    return choices[this.#below(choices.length)] as T;
+    return this.#random.pick(LENGTHS.slice(0, 1 + this.#random.below(LENGTHS.length)));
   }
 }

@@ -6,9 +6,9 @@
 import { type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { Random } from "../../../src/testing/random.ts";
 import { HISTORY_FORMAT, HISTORY_VERSION, type Line } from "../../history/format.ts";
 import { LegalClient, type Pending } from "./legal-client.ts";
-import { Random } from "./random.ts";
 import { type Asked, askAnything, type Mix } from "./requests.ts";
 import { txnOf } from "./txns.ts";
 

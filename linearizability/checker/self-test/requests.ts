@@ -1,8 +1,8 @@
 /** Requests of the clients in the simulated ensemble. */
 import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
+import type { Random } from "../../../src/testing/random.ts";
 import type { Operation } from "../../history/format.ts";
-import type { Random } from "./random.ts";
 
 /** An operation without its answer. */
 export type Asked = {

@@ -3,8 +3,8 @@
  * invalid. The oracle decides.
  */
 import { makeZxid } from "../../../spec/vocabulary.ts";
+import { Random } from "../../../src/testing/random.ts";
 import type { Line } from "../../history/format.ts";
-import { Random } from "./random.ts";
 import { type Asked, create, writeOfAsked } from "./requests.ts";
 import { type Actor, type Asking, Stage } from "./simulated-ensemble.ts";
 

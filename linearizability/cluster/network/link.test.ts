@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { Random } from "../../../src/testing/random.ts";
 import { freePorts } from "../ports.ts";
-import { Random } from "../random.ts";
 import { Link } from "./link.ts";
 
 /** Chunks received by a server at the far end, which echoes each of them. */

@@ -3,7 +3,7 @@
  * direction of their connections can be disturbed separately.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../src/testing/random.ts";
 import { Pipe } from "./pipe.ts";
 import { Wire } from "./wire.ts";
 

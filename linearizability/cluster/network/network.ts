@@ -2,8 +2,9 @@
  * All links of an ensemble: one from every server to the quorum port and the election port of every other, and one from
  * the clients to every server.
  */
+
+import { Random } from "../../../src/testing/random.ts";
 import { freePorts } from "../ports.ts";
-import { Random } from "../random.ts";
 import { Link, type LinkKind } from "./link.ts";
 import type { Wire } from "./wire.ts";
 

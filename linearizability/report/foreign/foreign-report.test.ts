@@ -5,10 +5,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { Random } from "../../../src/testing/random.ts";
 import { checkForeign, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import type { Foreign } from "../../checker/options.ts";
-import { Random } from "../../checker/self-test/random.ts";
 import { writeForeignReport } from "./index.ts";
 import { smallestOf } from "./smallest.ts";
 

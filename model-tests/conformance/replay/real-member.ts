@@ -12,7 +12,7 @@ import {
 import { ConnectRequest } from "../../../src/common/protocol/records.ts";
 import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
-import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
 import { type Line, LoneServer } from "../paths/rigs/isolated-server.ts";
 
@@ -72,7 +72,7 @@ export class RealMember {
   get durable(): Extent | null {
     const { answered, disk } = this.#lone;
     if (this.#durable.answered !== answered) {
-      const copy = disk.clone(() => 0);
+      const copy = disk.clone(LOSES_UNSYNCED);
       copy.crash();
       const recovered = StorageHarness.started(copy, { autoCreate: false, preAllocSizeBytes: 64 });
       const extent = recovered.last("RECOVERED") === undefined ? null : extentOf(recovered.database);

@@ -4,8 +4,8 @@
  */
 
 import type { Epoch } from "../../../spec/vocabulary.ts";
-import { randomFrom } from "../../../src/testing/host/clock.ts";
 import { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import { Random } from "../../../src/testing/random.ts";
 import type { Model } from "../../checker/model.ts";
 import type { TraceStep } from "../../checker/trace.ts";
 import { changesOf } from "../../checker/trace-changes.ts";
@@ -245,7 +245,7 @@ export class ZabReplay {
     this.#ballots?.dies(server);
     const member = this.#member(server);
     if (kept === null) {
-      member.wipe(new FakeDisk({ random: randomFrom(1) }));
+      member.wipe(new FakeDisk({ random: new Random(1) }));
       return this.#gather();
     }
     const written = member.crash(kept);

@@ -2,14 +2,15 @@ import { describe, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { Random } from "../../testing/random.ts";
 import { directoryOn, lookInto } from "../../testing/support/data-directories.ts";
-import { createTxn, fingerprint, StorageHarness, seeded, treeAfter } from "../../testing/support/storage-harness.ts";
+import { createTxn, fingerprint, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 import { Backup } from "./backup.ts";
 import { writeNewDirectory } from "./restore.ts";
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
 const treeOf = (...zxids: number[]) => treeAfter(zxids.map((zxid) => createTxn(zxid).txn));
-const emptyDisk = () => new FakeDisk({ random: seeded(3) });
+const emptyDisk = () => new FakeDisk({ random: new Random(3) });
 const CLOCK = { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 };
 
 function backupOf(server: StorageHarness, disk = emptyDisk()) {
@@ -45,7 +46,7 @@ describe("a backup", () => {
     for (const seed of range(1, 25)) {
       const server = StorageHarness.fresh();
       server.logDurably(1, 4);
-      const disk = new FakeDisk({ random: seeded(seed) });
+      const disk = new FakeDisk({ random: new Random(seed) });
       let left = seed;
       disk.fault = ({ type }) => (type !== "disk.write" || --left > 0 ? null : { code: "EIO", torn: true });
       for (const zxid of [5, 8]) {

@@ -56,7 +56,7 @@ function parsePort(text: string | undefined, part: string): number {
 }
 
 /** Fisher-Yates shuffle, so that clients with the same list spread over the servers. */
-export function shuffled<T>(items: readonly T[], random: () => number): readonly T[] {
+export function shuffled<T>(items: readonly T[], random: () => number): T[] {
   const result = [...items];
   for (let i = result.length - 1; i > 0; i--) {
     const j = Math.floor(random() * (i + 1));

@@ -7,14 +7,15 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { StorageHarness, seeded } from "../../testing/support/storage-harness.ts";
+import { Random } from "../../testing/random.ts";
+import { StorageHarness } from "../../testing/support/storage-harness.ts";
 
 const FILES = join(import.meta.dirname, "fixtures/apache-3.8.0");
 const LAST_ZXID = 0x18;
 const CONFIG = { epochFiles: false };
 
 function apacheDisk(): FakeDisk {
-  const disk = new FakeDisk({ random: seeded(1) });
+  const disk = new FakeDisk({ random: new Random(1) });
   for (const name of readdirSync(FILES)) {
     disk.put(name.startsWith("log.") ? "log" : "snap", name, readFileSync(join(FILES, name)));
   }

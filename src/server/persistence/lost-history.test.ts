@@ -1,7 +1,8 @@
 /** A server that lost its disk, with db.autocreate=false, until it has acknowledged a leader's history. */
 import { describe, expect, test } from "vitest";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { createTxn, StorageHarness, seeded } from "../../testing/support/storage-harness.ts";
+import { Random } from "../../testing/random.ts";
+import { createTxn, StorageHarness } from "../../testing/support/storage-harness.ts";
 
 describe("a server that lost its history and received a leader's snapshot", () => {
   const SYNCED = 0x100000005;
@@ -56,7 +57,7 @@ describe("a server that lost its history and received a leader's snapshot", () =
 
 test("continues in a directory that Apache ZooKeeper had found empty", () => {
   for (const autoCreate of [false, true]) {
-    const disk = new FakeDisk({ random: seeded(1) });
+    const disk = new FakeDisk({ random: new Random(1) });
     for (const file of ["acceptedEpoch", "currentEpoch"]) disk.put("snap", file, Buffer.from("-1"));
     const server = StorageHarness.started(disk, { autoCreate });
     expect(server.failure).toBeUndefined();

@@ -2,7 +2,8 @@ import { describe, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea, DiskEffect } from "../../common/io/disk-io.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { createTxn, StorageHarness, seeded, treeAfter } from "../../testing/support/storage-harness.ts";
+import { Random } from "../../testing/random.ts";
+import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 import { logHeader } from "./log/log-format.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);
@@ -89,7 +90,7 @@ describe("a start", () => {
   });
 
   test("trusts an empty directory with the file `initialize`, but only once", () => {
-    const disk = new FakeDisk({ random: seeded(1) });
+    const disk = new FakeDisk({ random: new Random(1) });
     disk.put("data", "initialize", Buffer.alloc(0));
     const server = StorageHarness.started(disk, { autoCreate: false });
     expect(server.lastZxid).toBe(0);

@@ -6,10 +6,10 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { Random } from "../../testing/random.ts";
 import {
   createTxn,
   StorageHarness,
-  seeded,
   setDataTxn,
   type TestTxn,
   treeAfter,
@@ -78,7 +78,7 @@ class Run {
   recoveries = 0;
 
   constructor(seed: number, msPerLook: number) {
-    this.disk = new FakeDisk({ random: seeded(seed) });
+    this.disk = new FakeDisk({ random: new Random(seed) });
     this.#msPerLook = msPerLook;
     this.#server = this.#start();
     this.#recoverFully();
@@ -261,7 +261,7 @@ test("after a crash at any moment, recovery restores a prefix that contains ever
 test("a txn is never on disk without the note that was written before it", () => {
   const found = new Set<string>();
   for (let seed = 1; seed <= 60; seed++) {
-    const disk = new FakeDisk({ random: seeded(seed) });
+    const disk = new FakeDisk({ random: new Random(seed) });
     const server = StorageHarness.started(disk);
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) server.storage.writeEpoch(kind, 1 as Epoch);
     server.logDurably(1, 1);

@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { createTxn, StorageHarness, seeded, treeAfter } from "../../testing/support/storage-harness.ts";
+import { Random } from "../../testing/random.ts";
+import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 
 /** Three txns in a log, and a snapshot at `snapshotAt` unless that is 0. */
 function small(snapshotAt: number): StorageHarness {
@@ -96,15 +97,15 @@ test("a truncated snapshot is skipped", () => {
 });
 
 test("a file of random bytes never leads to other data", () => {
-  const random = seeded(5);
+  const random = new Random(5);
   const server = small(2);
   for (let round = 0; round < 300; round++) {
     // Not the last record: with a damaged length it can look like an unfinished write.
     const [area, file] = (["log log.1", "snap snapshot.2", "snap snapshot.0"][round % 3] as string).split(" ");
     const content = Buffer.from(server.disk.files(area as DiskArea).get(file!)!);
-    const from = Math.floor(random() * content.length);
-    const to = Math.min(content.length, from + 1 + Math.floor(random() * 40));
-    for (let at = from; at < to; at++) content[at] = Math.floor(random() * 256);
+    const from = random.below(content.length);
+    const to = Math.min(content.length, from + 1 + random.below(40));
+    for (let at = from; at < to; at++) content[at] = random.below(256);
     const again = restartedWith(server, area as DiskArea, file!, content);
     if (again.failure === undefined) expect(again.treeState, `${file} ${from}-${to}`).toBe(server.treeState);
   }
@@ -113,7 +114,7 @@ test("a file of random bytes never leads to other data", () => {
 test("the simulated disk loses and tears unsynced writes", () => {
   const outcomes = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
-    const disk = new FakeDisk({ random: seeded(seed) });
+    const disk = new FakeDisk({ random: new Random(seed) });
     disk.perform({
       type: "disk.write",
       id: 1,

@@ -1,12 +1,13 @@
 /** The environment of clients in a simulated ensemble, with its network and clock instead of sockets and timers. */
 import type { ClientInputs, ClientIoEffect, ClientWorld } from "../../client/io.ts";
+import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
 import type { SimNetwork, SimStream } from "./network.ts";
 
 export interface SimClientOptions {
   readonly clock: VirtualClock;
   readonly network: SimNetwork;
-  readonly random: () => number;
+  readonly random: Random;
   /** Name of the client's host in the simulated network, for injecting faults. */
   host(): string;
   /** Maps a name in the client's server list to a host in the simulated network. */
@@ -20,7 +21,7 @@ export interface SimClientOptions {
 export function clientWorld(options: SimClientOptions): ClientWorld {
   const { clock, random } = options;
   return {
-    environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs, random },
+    environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs, random: random.next },
     open: (client) => {
       const io = new SimClientIo(options, options.host(), client);
       return (effect) => io.perform(effect);

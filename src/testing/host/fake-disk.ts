@@ -13,11 +13,17 @@
  * ```
  */
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
+import type { Random } from "../random.ts";
 import { PagedBytes } from "./paged-bytes.ts";
 
+type DiskChoices = Pick<Random, "below" | "chance">;
+
+/** In place of random choices: a crash loses everything that was not synced. */
+export const LOSES_UNSYNCED: DiskChoices = { below: () => 0, chance: () => true };
+
 export interface FakeDiskOptions {
-  /** Uniform in [0, 1). The source of all random decisions. */
-  readonly random: () => number;
+  /** The source of all random decisions. */
+  readonly random: DiskChoices;
 }
 
 /** An error to return for an effect. `torn`: part of the write remains in the file, as on a full disk. */
@@ -50,7 +56,7 @@ export class FakeDisk {
   /** Writes that would make the total size of all files larger than this fail with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
 
-  readonly #random: () => number;
+  readonly #random: DiskChoices;
   #deliver: (input: DiskInput) => void = () => {};
   readonly #areas: Record<DiskArea, Map<string, FakeFile>> = { log: new Map(), snap: new Map(), data: new Map() };
   /** Pending effects by file. */
@@ -82,7 +88,7 @@ export class FakeDisk {
   /** Performs one pending effect and delivers its result. Returns false if there is none. */
   step(): boolean {
     const lanes = [...this.#lanes.keys()];
-    const lane = lanes[Math.floor(this.#random() * lanes.length)];
+    const lane = lanes[this.#random.below(lanes.length)];
     if (lane === undefined) return false;
     const queue = this.#lanes.get(lane)!;
     const effect = queue.shift()!;
@@ -97,7 +103,7 @@ export class FakeDisk {
    */
   crash(): void {
     for (const queue of this.#lanes.values()) {
-      const performed = Math.floor(this.#random() * (queue.length + 1));
+      const performed = this.#random.below(queue.length + 1);
       for (const effect of queue.slice(0, performed)) {
         if (this.#misses(effect)) break;
         this.#perform(withoutSync(effect));
@@ -107,7 +113,7 @@ export class FakeDisk {
     this.#deliver = () => {};
     for (const area of AREAS) {
       for (const [name, file] of [...this.#areas[area]]) {
-        if (!file.named && this.#random() < 0.5) this.#areas[area].delete(name);
+        if (!file.named && this.#random.chance(0.5)) this.#areas[area].delete(name);
         else this.#settle(file);
       }
     }
@@ -135,7 +141,7 @@ export class FakeDisk {
   }
 
   /** Copies the files, without pending effects. */
-  clone(random: () => number = this.#random): FakeDisk {
+  clone(random: DiskChoices = this.#random): FakeDisk {
     const copy = new FakeDisk({ random });
     for (const area of AREAS) {
       for (const [name, file] of this.#areas[area]) {
@@ -185,7 +191,7 @@ export class FakeDisk {
   #torn(effect: Extract<DiskEffect, { type: "disk.write" }>): DiskEffect {
     const whole = Buffer.concat(effect.bytes);
     const { size: _, ...rest } = effect;
-    return { ...rest, bytes: [whole.subarray(0, Math.floor(this.#random() * (whole.length + 1)))], sync: false };
+    return { ...rest, bytes: [whole.subarray(0, this.#random.below(whole.length + 1))], sync: false };
   }
 
   #perform(effect: DiskEffect): { bytes?: Buffer; files?: { name: string; size: number }[] } {
@@ -240,12 +246,12 @@ export class FakeDisk {
 
   /** Keeps a random prefix of the unsynced changes. */
   #settle(file: FakeFile): void {
-    const kept = Math.floor(this.#random() * (file.changes.length + 1));
+    const kept = this.#random.below(file.changes.length + 1);
     let content = file.durable;
     for (const whole of file.changes.slice(0, kept)) content = applied(content, whole);
     const next = file.changes[kept];
     if (next?.type === "write") {
-      const torn = next.bytes.subarray(0, Math.floor(this.#random() * next.bytes.length));
+      const torn = next.bytes.subarray(0, this.#random.below(next.bytes.length));
       content = applied(content, { ...next, bytes: torn });
     }
     file.content = content;

@@ -2,6 +2,8 @@
  * A simulated network of byte streams between named hosts. A connection is FIFO and lossless until it breaks; then the
  * bytes in transit are lost from a random position on. Delays and the division into chunks depend on the seed.
  */
+
+import type { Random } from "../random.ts";
 import type { VirtualClock } from "./clock.ts";
 
 export interface StreamEnd {
@@ -37,7 +39,7 @@ interface Connection {
 
 export interface NetworkOptions {
   readonly clock: VirtualClock;
-  readonly random: () => number;
+  readonly random: Random;
   /** One-way delay in ms. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
@@ -237,7 +239,7 @@ export class SimNetwork {
     if (this.#options.torn !== true || bytes.length === 0 || end === null || from === null) return;
     if (connection.held[to].length > 0 || connection.paused[to] || this.#isCut(from.host, end.host)) return;
     const { clock, random } = this.#options;
-    const left = bytes.subarray(0, Math.floor(random() * (bytes.length + 1)));
+    const left = bytes.subarray(0, random.below(bytes.length + 1));
     if (left.length > 0) clock.after(0, () => end.data(left));
   }
 
@@ -247,7 +249,7 @@ export class SimNetwork {
 
   #delay(): number {
     const { random, minDelayMs, maxDelayMs } = this.#options;
-    return minDelayMs + random() * (maxDelayMs - minDelayMs);
+    return minDelayMs + random.next() * (maxDelayMs - minDelayMs);
   }
 }
 
@@ -259,13 +261,13 @@ const SHREDS = 6;
 /**
  * Divides a message into chunks at random positions: mostly not at all, often once, sometimes into many small pieces.
  */
-function cutAnywhere(bytes: Buffer, random: () => number, torn: boolean): Buffer[] {
-  const luck = bytes.length > 1 ? random() : 1;
+function cutAnywhere(bytes: Buffer, random: Random, torn: boolean): Buffer[] {
+  const luck = bytes.length > 1 ? random.next() : 1;
   if (luck >= CUT) return [bytes];
   const parts: Buffer[] = [];
   let rest = bytes;
   for (let cuts = torn && luck < SHREDDED ? SHREDS : 1; cuts > 0 && rest.length > 1; cuts--) {
-    const at = 1 + Math.floor(random() * (rest.length - 1));
+    const at = 1 + random.below(rest.length - 1);
     parts.push(rest.subarray(0, at));
     rest = rest.subarray(at);
   }

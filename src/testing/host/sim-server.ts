@@ -7,6 +7,7 @@ import type { Slab } from "../../common/io/slab.ts";
 import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";
+import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
 import { repeatable } from "./cryptography.ts";
 import type { FakeDisk } from "./fake-disk.ts";
@@ -40,7 +41,7 @@ export interface SimServerOptions {
   readonly clock: VirtualClock;
   readonly network: SimNetwork;
   readonly disk: FakeDisk;
-  readonly random: () => number;
+  readonly random: Random;
   readonly memory?: MemoryRules;
   /**
    * Time in ms by which each start of a server advances its wall clock. Session ids begin with the start time, so two
@@ -128,7 +129,7 @@ export class SimServer {
       environment: {
         monotonicMs: () => clock.nowMs,
         wallMs: () => clock.wallMs + aheadMs,
-        random,
+        random: random.next,
       },
     });
     this.#options.memory?.created(this.#server);

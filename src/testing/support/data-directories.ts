@@ -3,10 +3,11 @@
 import { DataDirectory } from "../../cli/backup/data-directory.ts";
 import { DiskClient } from "../../server/persistence/disk-client.ts";
 import { FakeDisk } from "../host/fake-disk.ts";
+import { Random } from "../random.ts";
 
 /** The disk of a running server as a tool sees it. */
 export function lookInto(disk: FakeDisk): DataDirectory {
-  const view = new FakeDisk({ random: () => 0 });
+  const view = new FakeDisk({ random: new Random(1) });
   return directoryOn(view, () => view.restore(disk));
 }
 

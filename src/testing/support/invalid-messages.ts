@@ -5,6 +5,7 @@ import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { writeInitialMessage, writeNotification } from "../../common/protocol/quorum/notification.ts";
 import { PacketType, writeQuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../common/protocol/records.ts";
+import type { Random } from "../random.ts";
 
 /** One less than the largest epoch that a zxid can contain. */
 export const ABSURD_EPOCH = 2 ** 21 - 2;
@@ -43,12 +44,11 @@ export function absurdVote(sid: number): Buffer {
   return writer.take();
 }
 
-/** A random one of these for either port. `voters`: ids that may be claimed. `random`: returns a number in [0, 1). */
-export function nonsense(port: "quorum" | "election", voters: readonly number[], random: () => number): Buffer {
-  const below = (end: number): number => Math.floor(random() * end);
+/** A random one of these for either port. `voters`: ids that may be claimed. */
+export function nonsense(port: "quorum" | "election", voters: readonly number[], random: Random): Buffer {
   // An id from the ensemble, or an unknown one.
-  const sid = random() < 0.7 ? voters[below(voters.length)]! : 99;
-  if (random() < 0.3) return Buffer.from(Array.from({ length: 1 + below(200) }, () => below(256)));
+  const sid = random.chance(0.7) ? random.pick(voters) : 99;
+  if (random.chance(0.3)) return random.bytes(random.int(1, 200));
   if (port === "election") return absurdVote(sid);
-  return followerInfo(sid, [0, 1, ABSURD_EPOCH][below(3)]!);
+  return followerInfo(sid, random.pick([0, 1, ABSURD_EPOCH]));
 }

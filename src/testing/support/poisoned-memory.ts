@@ -7,6 +7,7 @@ import type { Slab } from "../../common/io/slab.ts";
 import { EntryMemory } from "../../server/replication/entry-memory.ts";
 import type { VirtualClock } from "../host/clock.ts";
 import type { MemoryRules, SocketWrites } from "../host/sim-server.ts";
+import type { Random } from "../random.ts";
 
 /** A byte that occurs in no request of the tests. */
 const SPOILT = 0xa5;
@@ -74,11 +75,12 @@ const LATE_SHARE = 0.2;
 const LATE_MS = 5;
 
 /** `late`: whether the kernel accepts some writes only after a delay. */
-export function poisonedMemory(clock: VirtualClock, random: () => number, late: boolean): MemoryRules {
+export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
   return {
     created: (server) => void Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() }),
     lend: (chunk) => Buffer.from(chunk),
     takeBack: (chunk) => void chunk.fill(SPOILT),
-    writes: (taken) => new LateWrites(taken, clock, () => (late && random() < LATE_SHARE ? random() * LATE_MS : null)),
+    writes: (taken) =>
+      new LateWrites(taken, clock, () => (late && random.chance(LATE_SHARE) ? random.next() * LATE_MS : null)),
   };
 }

@@ -15,6 +15,7 @@ import {
 } from "../../server/persistence/storage-facts.ts";
 import { Database } from "../../server/tree/database.ts";
 import { FakeDisk } from "../host/fake-disk.ts";
+import { Random } from "../random.ts";
 
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
 /** 2020-01-01, so that txns in tests do not depend on the present time. */
@@ -59,17 +60,6 @@ export function entryOf(txn: Txn): Buffer {
   const writer = new JuteWriter();
   encodeTxn(writer, txn);
   return writer.take();
-}
-
-/** mulberry32, used for example to decide where a write is torn. */
-export function seeded(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
 }
 
 export class StorageHarness {
@@ -121,7 +111,7 @@ export class StorageHarness {
   }
 
   static fresh(config: Partial<StorageConfig> = {}, seed = 1): StorageHarness {
-    return StorageHarness.started(new FakeDisk({ random: seeded(seed) }), config);
+    return StorageHarness.started(new FakeDisk({ random: new Random(seed) }), config);
   }
 
   /** Performs all pending disk operations. */

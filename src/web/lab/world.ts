@@ -8,10 +8,11 @@ import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import type { Report } from "../../common/io/environment.ts";
 import { CLIENT_PORT, memberConfig } from "../../testing/ensemble-config.ts";
 import { clientWorld } from "../../testing/host/client-world.ts";
-import { randomFrom, VirtualClock } from "../../testing/host/clock.ts";
+import { VirtualClock } from "../../testing/host/clock.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { SimNetwork } from "../../testing/host/network.ts";
 import { SimServer } from "../../testing/host/sim-server.ts";
+import { Random } from "../../testing/random.ts";
 import { type Message, messageOf } from "./messages.ts";
 
 export type Action =
@@ -59,7 +60,7 @@ export class LabWorld {
 
   constructor({ seed, servers, traced }: WorldOptions) {
     this.seed = seed;
-    const random = randomFrom(seed);
+    const random = new Random(seed);
     const { clock, film } = this;
     this.#network = new SimNetwork({ clock, random, ...NETWORK, observed: (sent) => this.#sent(messageOf(sent)) });
     this.servers = Array.from(

@@ -1,7 +1,7 @@
 /** Contents of disks with which servers start. */
 import { type Epoch, makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
-import { randomFrom } from "../../../../src/testing/host/clock.ts";
-import { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
+import { FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
+import { Random } from "../../../../src/testing/random.ts";
 import { createTxn, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
 
 export interface DiskContent {
@@ -19,13 +19,13 @@ export const lastZxidOf = ({ txns }: DiskContent): Zxid => (txns === 0 ? (0 as Z
 
 const made = new Map<DiskContent, FakeDisk>();
 
-export function diskWith(content: DiskContent, epochFiles = true): FakeDisk {
+export function diskWith(content: DiskContent): FakeDisk {
   let disk = made.get(content);
   if (disk === undefined) {
-    disk = content.txns === 0 ? new FakeDisk({ random: randomFrom(1) }) : writtenDisk(content);
+    disk = content.txns === 0 ? new FakeDisk({ random: new Random(1) }) : writtenDisk(content);
     made.set(content, disk);
   }
-  return epochFiles ? disk.clone(() => 0) : disk.clone(() => 0);
+  return disk.clone(LOSES_UNSYNCED);
 }
 
 function writtenDisk({ txns, acceptedEpoch, currentEpoch }: DiskContent): FakeDisk {

@@ -6,7 +6,7 @@ import { logHeader } from "../../../../src/server/persistence/log/log-format.ts"
 import { Storage } from "../../../../src/server/persistence/storage.ts";
 import type { StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../../src/server/tree/database.ts";
-import type { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
+import { type FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
 import { SMALL_STORAGE, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
@@ -33,7 +33,7 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
     harness.logDurably(4, 5);
     whole = harness.disk;
   }
-  const disk = whole.clone(() => 0);
+  const disk = whole.clone(LOSES_UNSYNCED);
   const bytes = (area: "snap" | "log", file: string) => Buffer.from(disk.files(area).get(file) as Buffer);
   const third = bytes("snap", "snapshot.3");
   if (newest === "short") disk.put("snap", "snapshot.3", third.subarray(0, third.length >> 1));

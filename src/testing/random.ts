@@ -1,0 +1,64 @@
+import { uniformFloat64 } from "pure-rand/distribution/uniformFloat64";
+import { mersenne } from "pure-rand/generator/mersenne";
+import type { RandomGenerator } from "pure-rand/types/RandomGenerator";
+import { shuffled } from "../client/connection/connect-string.ts";
+
+/** Seeded random numbers: the same seed gives the same sequence on every machine. */
+export class Random {
+  readonly #generator: RandomGenerator;
+
+  constructor(seed: number) {
+    // The Mersenne Twister scrambles its seed. With pure-rand's other generators, seeds 1, 2, 3 start almost alike.
+    this.#generator = mersenne(seed);
+  }
+
+  /** A separate sequence for a named part of a run, so that an additional draw in one part does not change the others. */
+  static of(seed: number, name: string): Random {
+    let hash = seed;
+    for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+    return new Random(hash);
+  }
+
+  /** Uniform in [0, 1). It is bound, so it can be passed in place of `Math.random`. */
+  readonly next = (): number => uniformFloat64(this.#generator);
+
+  /** An integer with 0 ≤ n < limit. */
+  below(limit: number): number {
+    return Math.floor(this.next() * limit);
+  }
+
+  /** An integer between `from` and `to`, inclusive. */
+  int(from: number, to: number): number {
+    return from + this.below(to - from + 1);
+  }
+
+  chance(probability: number): boolean {
+    return this.next() < probability;
+  }
+
+  bytes(length: number): Buffer {
+    const bytes = Buffer.alloc(length);
+    for (let i = 0; i < length; i++) bytes[i] = this.#generator.next();
+    return bytes;
+  }
+
+  pick<T>(items: readonly T[]): T {
+    if (items.length === 0) throw new Error("Nothing to pick from");
+    return items[this.below(items.length)] as T;
+  }
+
+  shuffled<T>(items: readonly T[]): T[] {
+    return shuffled(items, this.next);
+  }
+
+  /** Chooses a name by weight; the weights can have any sum. */
+  weighted<T extends string>(weights: Readonly<Partial<Record<T, number>>>): T {
+    const entries = Object.entries(weights) as [T, number][];
+    let at = this.next() * entries.reduce((sum, [, weight]) => sum + weight, 0);
+    for (const [name, weight] of entries) {
+      at -= weight;
+      if (at < 0) return name;
+    }
+    return entries.at(-1)![0];
+  }
+}
