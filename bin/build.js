@@ -3,16 +3,8 @@
  * step and servers start from plain JavaScript. This file is plain JavaScript itself because it runs before there is a
  * build.
  */
-const {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} = require("node:fs");
+const { spawnSync } = require("node:child_process");
+const { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } = require("node:fs");
 const { dirname, join } = require("node:path");
 
 const ROOT = dirname(__dirname);
@@ -21,7 +13,9 @@ const STAMP = join(BUILD, ".complete");
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
 const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
 const PAGES = join(BUILD, "scripts", "web", "main.js");
-const SOURCES = ["src", "spec", "bin"];
+const COMPILED = require("../tsconfig.build.json").include;
+/** The pages contain the diagrams. */
+const SOURCES = [...COMPILED, "bin", "docs/charts"];
 const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
 const USAGE =
   "npm run build\n\nBrings build/ up to date with the sources, if it is not. The commands do so by themselves.";
@@ -80,17 +74,27 @@ function isHeld() {
 }
 
 function run(...script) {
-  // Loaded only here, because loading it takes longer than checking whether a build is needed.
-  const { spawnSync } = require("node:child_process");
   const result = spawnSync(process.execPath, script, { cwd: ROOT, encoding: "utf8" });
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
+}
+
+/** The compiler leaves behind the output of sources that were moved or deleted, and the package must not ship it. */
+function removeStaleOutput() {
+  for (const folder of COMPILED) {
+    for (const file of readdirSync(join(BUILD, folder), { recursive: true })) {
+      const stem = /^(.*)\.(js|js\.map|d\.ts)$/.exec(file)?.[1];
+      if (stem === undefined) continue;
+      const source = join(ROOT, folder, stem);
+      if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) rmSync(join(BUILD, folder, file));
+    }
+  }
 }
 
 function compile() {
   const changedMs = sourcesChangedMs();
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
+  removeStaleOutput();
   run(PAGES);
-  mkdirSync(BUILD, { recursive: true });
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);
 }

@@ -9,9 +9,6 @@ const PROBE = new URL("../probe/server-probe.js", import.meta.url).href;
 const PLANTED = new URL("../probe/planted-slowdown.js", import.meta.url).href;
 const HERE = fileURLToPath(new URL("../../", import.meta.url));
 
-/** What the launcher gives to Node, for servers that are started without it. */
-const LAUNCHED_WITH = ["--max-semi-space-size=8", "--no-flush-bytecode"];
-
 export interface ZoetropeOptions {
   readonly name?: string;
   /** Directory in which each server writes a CPU profile when it stops. */
@@ -28,7 +25,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
   const directory = resolve(checkout);
   const planted = options.plantedPercent ?? 0;
   const build = resolve(options.build ?? join(directory, "build"));
-  // Users run the launcher, which may start a single bundled file; a slowdown cannot be injected there.
+  // Users run the launcher, which in older revisions starts a bundle; a slowdown cannot be injected there.
   const launched = !options.build && planted === 0;
   const main = launched ? join(directory, "bin", "zoetrope") : join(build, "src", "cli", "main.js");
   if (!existsSync(main)) throw new Error(`${main} does not exist: there is no Zoetrope`);
@@ -44,7 +41,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
     ...(probed ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
     command: (zooCfg) => {
       const server = [main, "server", zooCfg];
-      const direct = { file: process.execPath, args: [...LAUNCHED_WITH, ...profiling, ...loaded, ...server] };
+      const direct = { file: process.execPath, args: [...profiling, ...loaded, ...server] };
       // The profiler cannot be enabled through the environment, so it requires a direct start.
       const { file, args } = launched && profileDir === null ? { file: main, args: server.slice(1) } : direct;
       return {

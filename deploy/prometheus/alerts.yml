@@ -1,5 +1,5 @@
 # Alerts for Prometheus. The first group has the conditions of Apache ZooKeeper's own alert rules and works with both
-# kinds of servers; the second uses metrics that only Zoetrope has. `npm run check:alerts` tests with a real Prometheus
+# kinds of servers; the second uses metrics that only Zoetrope has. `npm run tool -- alerts` tests with a real Prometheus
 # that each alert fires.
 groups:
   - name: zookeeper

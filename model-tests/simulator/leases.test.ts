@@ -7,6 +7,7 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
 interface Scene {
   readonly world: World;
@@ -132,7 +133,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
 }
 
 test.for(Object.entries(FAULTS))("the holder of a lock is told in time if %s", async ([, fault]) => {
-  for (let seed = 1; seed <= SEEDS; seed++)
+  for (let seed = SEED; seed < SEED + SEEDS; seed++)
     expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
 });
 

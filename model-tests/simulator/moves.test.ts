@@ -14,6 +14,7 @@ import { framesOf } from "../models/sessions/server-part.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
 const greeting = (sessionId: bigint, lastZxidSeen = 0): Buffer =>
   frame((w) =>
@@ -104,7 +105,7 @@ test.for(["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [
   { timeout: 300_000 },
   async ([late, from]) => {
     for (const meanwhile of keysOf(MEANWHILE))
-      for (let seed = 1; seed <= SEEDS; seed++)
+      for (let seed = SEED; seed < SEED + SEEDS; seed++)
         expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([meanwhile, seed, "new"]);
   },
 );

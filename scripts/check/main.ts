@@ -1,17 +1,17 @@
-/** `npm run check`: everything that is too slow for `npm test`, with fixed seeds. */
-import { parseArgs } from "node:util";
+/** `npm run check`: static checks, and everything that is too slow for `npm test`. */
 import { execa } from "execa";
-import { runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const SIMULATE = "node build/model-tests/simulator/main.js";
+// biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
+const SIMULATE = "node build/model-tests/simulator/main.js --from ${TEST_SEED:-1}";
 const WORLDS = ["resized", "limits", "strangers", "pipelines", "hand-overs", "read-only", "observers"];
 const TEST = "npx vitest run --maxWorkers=1";
 
 /** Shell commands by name. The long ones come early, so that both workers finish at about the same time. */
 const CHECKS: Readonly<Record<string, string>> = {
-  types: "npm run typecheck",
-  lint: "npm run lint",
+  types: "npx tsc -p . && npx tsc -p src/web",
+  lint: "npx biome check --error-on-warnings",
   models: "node build/model-tests/checker/main.js",
   mutants: "node build/model-tests/checker/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",
@@ -24,17 +24,8 @@ const CHECKS: Readonly<Record<string, string>> = {
   replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/conformance/replay/replay`,
 };
 
-const USAGE = `npm run check -- [NAME…]
-
-Checks types and lint rules, and runs the searches and sizes that are too slow for npm test, two at a time. A check that fails prints its
-output and the command that repeats it.
-
-  NAME   ${Object.keys(CHECKS).join(", ")} (default: all)
-
-Exit code: 0 all passed, 1 a check failed, 2 wrong usage.`;
-
-async function passes(name: string): Promise<boolean> {
-  const command = CHECKS[name] as string;
+async function passes(name: string, seed: number | undefined): Promise<boolean> {
+  const command = seed === undefined ? CHECKS[name]! : `(export TEST_SEED=${seed}; ${CHECKS[name]})`;
   const options = { shell: true, cwd: inCheckout("."), all: true, reject: false, env: { NO_COLOR: "1" } } as const;
   const { failed, all, durationMs } = await execa(command, options);
   const skipped = /^ +Tests .*?(\d+ skipped)/m.exec(all)?.[1];
@@ -44,14 +35,23 @@ async function passes(name: string): Promise<boolean> {
   return !failed;
 }
 
-await runCommand(USAGE, async (args) => {
-  const { positionals } = parseArgs({ args, allowPositionals: true });
-  const unknown = positionals.find((name) => !Object.hasOwn(CHECKS, name));
+const command = commandLine(
+  "npm run check --",
+  "Runs the static checks, and the searches and sizes that are too slow for npm test, two at a time. " +
+    "A check that fails prints its output and the command that repeats it.",
+)
+  .argument("[names...]", `${Object.keys(CHECKS).join(", ")} (default: all)`)
+  .option("--seed <n>", "first seed of the random checks (default: their fixed seeds)", integer(1, 1e9))
+  .addHelpText("after", "\nExit code: 0 all passed, 1 a check failed, 2 wrong usage.");
+
+await runTool(command, async (chosen, { seed }) => {
+  const unknown = chosen.find((name) => !Object.hasOwn(CHECKS, name));
   if (unknown !== undefined) throw new UsageError(`There is no check named ${unknown}.`);
-  const names = (positionals.length > 0 ? positionals : Object.keys(CHECKS)).values();
+  const names = (chosen.length > 0 ? chosen : Object.keys(CHECKS)).values();
+  console.log(seed === undefined ? "Seeds: fixed" : `Seed: ${seed}`);
   const failed: string[] = [];
   const work = async (): Promise<void> => {
-    for (const name of names) if (!(await passes(name))) failed.push(name);
+    for (const name of names) if (!(await passes(name, seed))) failed.push(name);
   };
   await Promise.all([work(), work()]);
   console.log(failed.length === 0 ? "All checks have passed." : `These checks have failed: ${failed.join(", ")}.`);

@@ -1,16 +1,12 @@
-/** `npm run package:aliases`: writes the packages that replace other clients. */
-import { join, resolve } from "node:path";
-import { filesOnly, runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeAliases } from "./aliases.ts";
 
-const USAGE = `npm run package:aliases -- DIRECTORY
+const command = commandLine(
+  "npm run tool -- package-aliases",
+  "Writes two small packages, ready to be published. They replace node-zookeeper-client and zookeeper.",
+).argument("<directory>", "where to write them");
 
-Writes two small packages into DIRECTORY, ready to be published. They replace node-zookeeper-client and zookeeper.`;
-
-await runCommand(USAGE, (args) => {
-  const [directory, ...more] = filesOnly(args);
-  if (directory === undefined || more.length > 0) throw new UsageError("Which DIRECTORY? One is needed.");
-  // Compiled to build/scripts/package.
-  writeAliases(join(import.meta.dirname, "..", "..", ".."), resolve(directory));
+await runTool(command, (directory) => {
+  writeAliases(directory);
   return 0;
 });

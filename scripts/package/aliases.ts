@@ -4,6 +4,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const ALIASES = {
   "node-zookeeper-client": 'module.exports = require("zoetrope/compat/node-zookeeper-client");\n',
@@ -12,8 +13,8 @@ const ALIASES = {
 } as const;
 
 /** @param dependency version or location of the main package */
-export function writeAliases(root: string, output: string, dependency?: string): void {
-  const { version, license, engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+export function writeAliases(output: string, dependency?: string): void {
+  const { version, license, engines } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
   for (const [name, source] of Object.entries(ALIASES)) {
     const directory = join(output, name);
     mkdirSync(directory, { recursive: true });

@@ -1,16 +1,21 @@
 /** The client and its recipes as a package of their own, for programs that never start a server. */
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundle } from "./bundle.ts";
-import { declarations } from "./declarations.ts";
-import { ENTRIES } from "./entries.ts";
+import { execa } from "execa";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { modulesOf } from "./modules.ts";
 
-export async function writeClientPackage(root: string, output: string): Promise<void> {
-  const { client, recipes } = ENTRIES;
-  const entries = { client: client!, recipes: recipes! };
-  await bundle(root, join(output, "dist"), entries);
-  await declarations(root, join(output, "dist"), entries);
-  const { version, license, engines, exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const read = (file: string): string => readFileSync(inCheckout(file), "utf8");
+
+export async function writeClientPackage(output: string): Promise<void> {
+  await execa("npm", ["run", "prepack"], { cwd: inCheckout(".") });
+  const { version, license, engines, exports, dependencies } = JSON.parse(read("package.json"));
+  const modules = await modulesOf([exports["."].default, exports["./recipes"].default]);
+  const files = modules.flatMap((file) => [file, `${file}.map`, file.replace(/\.js$/, ".d.ts")]);
+  rmSync(join(output, "build"), { recursive: true, force: true });
+  for (const file of ["LICENSE", ...files]) cpSync(inCheckout(file), join(output, file));
+  const code = modules.map(read).join("\n");
+  const imported = Object.entries(dependencies).filter(([name]) => new RegExp(`from "${name}["/]`).test(code));
   const manifest = {
     name: "zoetrope-client",
     version,
@@ -19,8 +24,8 @@ export async function writeClientPackage(root: string, output: string): Promise<
     type: "module",
     engines,
     exports: { ".": exports["."], "./recipes": exports["./recipes"] },
-    files: ["dist"],
+    files: ["build"],
+    dependencies: Object.fromEntries(imported),
   };
   writeFileSync(join(output, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-  cpSync(join(root, "LICENSE"), join(output, "LICENSE"));
 }

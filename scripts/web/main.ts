@@ -1,17 +1,16 @@
 /** `npm run lab`: builds the pages and prints the location of the one with the ensemble. */
-import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { noArguments, runCommand } from "../../src/cli/command-line.ts";
-import { ROOT, writePages } from "./build.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { writePages } from "./build.ts";
 
-const USAGE = `npm run lab
+const command = commandLine(
+  "npm run lab --",
+  "Builds a single web page in which an ensemble runs, and prints its path.",
+);
 
-Builds a single web page in which an ensemble runs, and prints its path.`;
-
-await runCommand(USAGE, async (args) => {
-  noArguments(args);
-  const folder = join(ROOT, "build", "web");
-  await writePages(folder);
-  process.stdout.write(`open ${pathToFileURL(join(folder, "lab.html")).href}\n`);
+await runTool(command, async () => {
+  await writePages(inCheckout("build/web"));
+  console.log(`open ${pathToFileURL(inCheckout("build/web/lab.html"))}`);
   return 0;
 });

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 /** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runCommand`. */
@@ -71,6 +72,7 @@ test("every npm script parses its arguments and prints its usage with runCommand
     readonly scripts: Readonly<Record<string, string>>;
   };
   const modules = Object.values(scripts).flatMap((script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? []);
+  modules.push(...[...TOOLS.values()].map(([main]) => main.replace(/\.ts$/, "")));
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");

@@ -1,6 +1,6 @@
 /**
  * Executes random scripts on our server and a running Apache ZooKeeper: all clients must receive the same after every
- * step, including all fields of each Stat. A failure prints its seed: `DIFFERENTIAL_SEED=… npx vitest run
+ * step, including all fields of each Stat. A failure prints its seed: `TEST_SEED=… npx vitest run
  * test/differential/random`.
  */
 import fc from "fast-check";
@@ -11,7 +11,7 @@ import { play } from "./random-run.ts";
 import { scripts } from "./random-steps.ts";
 
 const installed = apacheVersion?.startsWith("3.8.") ?? false;
-const SEED = Number(process.env["DIFFERENTIAL_SEED"] ?? 8421);
+const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 120);
 const ACTS = 40;
 

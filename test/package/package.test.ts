@@ -1,55 +1,50 @@
 /** The package as its users get it: packed, installed into an empty project, and used from there. */
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeAliases } from "../../scripts/package/aliases.ts";
-import { buildPackage } from "../../scripts/package/build.ts";
 import { writeClientPackage } from "../../scripts/package/client.ts";
+import { modulesOf } from "../../scripts/package/modules.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..");
+const ROOT = inCheckout(".");
 const place = mkdtempSync(join(tmpdir(), "zoetrope-package-"));
 const project = join(place, "project");
-const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
-  readonly files: readonly string[];
-  readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
+const installed = join(project, "node_modules", "zoetrope");
+const manifest = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
+  readonly dependencies: Readonly<Record<string, string>>;
+  readonly exports: Readonly<Record<string, { readonly default: string }>>;
 };
 
+async function pack(folder: string): Promise<string> {
+  const { stdout } = await execa("npm", ["pack", "--silent", "--pack-destination", place], { cwd: folder });
+  return join(place, stdout);
+}
+
+/** Works without a registry: the run-time dependencies are put there first, and npm removes those that nobody declares. */
+async function install(cwd: string, ...packages: string[]): Promise<void> {
+  const { stdout } = await execa("npm", ["ls", "--omit=dev", "--all", "--parseable"], { cwd: ROOT, lines: true });
+  for (const folder of stdout.slice(1)) cpSync(folder, join(cwd, relative(ROOT, folder)), { recursive: true });
+  writeFileSync(join(cwd, "package.json"), '{ "name": "user", "version": "1.0.0" }');
+  await execa("npm", ["install", "--offline", "--no-audit", "--no-fund", "--install-links", ...packages], { cwd });
+}
+
+const shipped = (): string[] => readdirSync(join(installed, "build"), { recursive: true, encoding: "utf8" });
+
 beforeAll(async () => {
-  const source = join(place, "source");
-  mkdirSync(project);
-  for (const file of ["package.json", "README.md", "LICENSE", ...manifest.files.filter((file) => file !== "dist")]) {
-    cpSync(join(ROOT, file), join(source, file));
-  }
-  await buildPackage(ROOT, join(source, "dist"));
-  const packed = await execa("npm", ["pack", "--ignore-scripts", "--json", "--pack-destination", place], {
-    cwd: source,
-  });
-  const [{ filename }] = JSON.parse(packed.stdout) as [{ filename: string }];
-  writeFileSync(join(project, "package.json"), '{ "name": "user" }');
-  const quietly = ["--offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-  const tarball = `file:${join(place, filename)}`;
-  writeAliases(ROOT, join(place, "aliases"), tarball);
+  const tarball = `file:${await pack(ROOT)}`;
+  writeAliases(join(place, "aliases"), tarball);
   const aliases = ["node-zookeeper-client", "zookeeper"].map((name) => `${name}@file:${join(place, "aliases", name)}`);
-  await execa("npm", ["install", ...quietly, "--install-links", tarball, ...aliases], { cwd: project });
+  await install(project, tarball, ...aliases);
 });
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 
-const run = async (file: string, source: string) => {
-  writeFileSync(join(project, file), source);
-  const { stdout, stderr } = await execa(process.execPath, [file], { cwd: project });
+const run = async (file: string, source: string, { cwd = project, flags = [] as string[] } = {}) => {
+  writeFileSync(join(cwd, file), source);
+  const { stdout, stderr } = await execa(process.execPath, [...flags, file], { cwd });
   expect(stderr).toBe("");
   return stdout;
 };
@@ -71,17 +66,20 @@ test("every export can be imported, and required, without a warning", async () =
 });
 
 test("every module can be parsed by this version of Node.js", async () => {
-  const dist = join(project, "node_modules", "zoetrope", "dist");
-  const modules = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".js"));
-  expect(modules).toContain("cli.js");
+  const modules = shipped().filter((file) => file.endsWith(".js"));
+  expect(modules).toContain("src/cli/main.js");
   const source = `const { readFileSync } = require("node:fs"); const { SourceTextModule } = require("node:vm");
     for (const file of process.argv.slice(2)) new SourceTextModule(readFileSync(file, "utf8"), { identifier: file });`;
   writeFileSync(join(project, "parse.cjs"), source);
   const options = ["--experimental-vm-modules", "--no-warnings", "parse.cjs"];
-  const { stderr } = await execa(process.execPath, [...options, ...modules.map((file) => join(dist, file))], {
-    cwd: project,
-    reject: false,
-  });
+  const { stderr } = await execa(
+    process.execPath,
+    [...options, ...modules.map((file) => join(installed, "build", file))],
+    {
+      cwd: project,
+      reject: false,
+    },
+  );
   expect(stderr).toBe("");
 });
 
@@ -113,7 +111,7 @@ test("the types are valid in strict TypeScript", async () => {
      // @ts-expect-error: there is no such operation
      zk.dance();`,
   );
-  const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
+  const compiler = inCheckout("node_modules/.bin/tsc");
   const options = [
     "--strict",
     "--noEmit",
@@ -135,12 +133,52 @@ test("the command runs", async () => {
   expect(stdout).toMatch(/^Zoetrope \d/);
 });
 
-test("the client package has at most 300 KB and no dependencies", async () => {
-  const target = join(project, "node_modules", "zoetrope-client");
-  await writeClientPackage(ROOT, target);
-  const files = readdirSync(target, { recursive: true, encoding: "utf8" }).map((file) => statSync(join(target, file)));
-  expect(files.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(300_000);
+test("it has the modules that its exports and its command import, and no others", async () => {
+  const needed = await modulesOf([
+    "./build/src/cli/main.js",
+    ...EXPORTED.map((name) => manifest.exports[name]!.default),
+  ]);
+  const modules = shipped().flatMap((file) => (file.endsWith(".js") ? `build/${file}` : []));
+  expect(modules.sort()).toEqual(needed.sort());
+});
+
+test("every module finds the packages that it imports", async () => {
+  const modules = shipped().filter((file) => file.endsWith(".js") && file !== "src/cli/main.js");
+  await run("all.mjs", modules.map((file) => `import "./node_modules/zoetrope/build/${file}";`).join("\n"));
+});
+
+test("npm sbom lists the run-time dependencies", async () => {
+  const options = ["--sbom-format=cyclonedx", "--package-lock-only", "--install-links"];
+  const { stdout } = await execa("npm", ["sbom", ...options], { cwd: project });
+  for (const name of ["xstate", "ws"]) expect(stdout).toContain(`pkg:npm/${name}@${manifest.dependencies[name]}`);
+});
+
+test("the pages contain the licences of the packages that they bundle", () => {
+  const page = (name: string): string => readFileSync(join(installed, "build", "web", `${name}.html`), "utf8");
+  expect(page("live")).toMatch(/== preact \S+ \(MIT\) ==[^=]+Permission is hereby granted/);
+  for (const name of ["preact", "xstate", "buffer", "ieee754"]) expect(page("lab")).toContain(`\n== ${name} `);
+});
+
+test("stack traces show the TypeScript sources", async () => {
+  const args = ["--enable-source-maps", "--eval", 'require("zoetrope").connect("")'];
+  const { stderr } = await execa(process.execPath, args, { cwd: project, reject: false });
+  const [, file, line] = /node_modules\/zoetrope\/(src\/\S+\.ts):(\d+)/.exec(stderr) ?? expect.fail(stderr);
+  expect(stderr).toContain(readFileSync(inCheckout(file!), "utf8").split("\n")[Number(line) - 1]);
+});
+
+test("the client can be imported where code generation is off", async () => {
+  const source = 'import "zoetrope"; import "zoetrope/recipes";';
+  await run("no-eval.mjs", source, { flags: ["--disallow-code-generation-from-strings"] });
+});
+
+test("the client package works alone, has no server, and is a download of at most 300 KB", async () => {
+  const [folder, cwd] = [join(place, "client"), join(place, "client-project")];
+  await writeClientPackage(folder);
+  expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
+  const tarball = await pack(folder);
+  expect(statSync(tarball).size).toBeLessThan(300_000);
+  await install(cwd, tarball);
   const source = `import { connect } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
-  expect(await run("client-alone.mjs", source)).toBe("function function");
+  expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
 });

@@ -16,6 +16,7 @@ import { type SmallHistory, smallHistory } from "./small-histories.ts";
 import { logOf } from "./txns.ts";
 
 const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 1500);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const TICK_MS = 1000;
 
 interface Counted {
@@ -32,7 +33,7 @@ test("for many small histories, both checkers agree with a search of all orders"
   timeout: 600_000,
 }, () => {
   const counted: Counted = { legal: 0, illegal: 0, wrongZxids: 0, missed: 0 };
-  for (let seed = 1; seed <= HISTORIES; seed++) {
+  for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
     const small = smallHistory(seed);
     const history = historyOf(small.lines.map(unintroduced));
     const disagreement = compare(small, history, counted);

@@ -7,8 +7,8 @@ import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } f
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import type { ChartSamples } from "./samples.ts";
 
-/** A failing run prints its seed and can be repeated: `PARITY_SEED=… npx vitest run model-tests/conformance/parity`. */
-const SEED = Number(process.env["PARITY_SEED"] ?? 8421);
+/** A failing run prints its seed and can be repeated: `TEST_SEED=… npx vitest run model-tests/conformance/parity`. */
+const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 /** Walks per chart and round; rounds are repeated until every state was reached. */
 export const RUNS = Number(process.env["PARITY_RUNS"] ?? 30);
 export const STEPS = 120;

@@ -8,7 +8,7 @@ import { ElectionReplay } from "./election-replay.ts";
 import { parseReplayFile, replayFile, replayLines, shows } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";
 
-const SEED = Number(process.env["REPLAY_SEED"] ?? 1);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 10);
 const STEPS = 60;
 
@@ -20,7 +20,7 @@ describe("random runs of the model", () => {
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = new ElectionReplay(model).run(randomTrace(model, seed, STEPS));
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `REPLAY_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/election`).toEqual(
+      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/election`).toEqual(
         [],
       );
     }

@@ -7,7 +7,7 @@ import { JOINED_MUTANTS } from "../../mutants/joined-mutants.ts";
 import { replayJoined } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";
 
-const SEED = Number(process.env["REPLAY_SEED"] ?? 1);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 2);
 const STEPS = 80;
 
@@ -19,9 +19,7 @@ describe("random runs of the model, from the first vote on", () => {
       const model = joinedModel({ bounds, liveness: false });
       const { steps, departedAt } = replayJoined(model, randomTrace(model, seed, STEPS));
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `REPLAY_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/joined`).toEqual(
-        [],
-      );
+      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/joined`).toEqual([]);
     }
   });
 });

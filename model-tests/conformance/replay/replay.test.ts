@@ -14,7 +14,7 @@ import { parseReplayFile, replayFile, replayLines } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";
 import { type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
-const SEED = Number(process.env["REPLAY_SEED"] ?? 1);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 4);
 const STEPS = 80;
 
@@ -37,7 +37,7 @@ describe("random runs of the model with crashes, broken links and new leaders", 
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = walked(bounds, seed);
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `REPLAY_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`).toEqual([]);
+      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`).toEqual([]);
     }
   });
 
@@ -47,7 +47,7 @@ describe("random runs of the model with crashes, broken links and new leaders", 
     vi.spyOn(PacketLink.prototype, "send").mockImplementation(function (this: PacketLink, type, zxid, ...more) {
       send.call(this, type, type === PacketType.ACKEPOCH ? zxid + 1 : zxid, ...more);
     });
-    const departed = Array.from({ length: 4 }, (_, i) => walked(MC1_SLICE, SEED + i).departedAt);
+    const departed = Array.from({ length: 4 }, (_, i) => walked(MC1_SLICE, 1 + i).departedAt);
     expect(departed.some((at) => at !== null)).toBe(true);
   });
 });

@@ -10,7 +10,7 @@ import { SessionReplay } from "./session-replay.ts";
 import { randomTrace } from "./walk.ts";
 import type { ReplayResult } from "./zab-replay.ts";
 
-const SEED = Number(process.env["REPLAY_SEED"] ?? 1);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 2);
 const STEPS = 60;
 
@@ -32,7 +32,7 @@ describe("random runs of the models with moved and expired sessions, incomplete 
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = await walked(load, seed);
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `REPLAY_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`).toEqual([]);
+      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`).toEqual([]);
     }
   });
 

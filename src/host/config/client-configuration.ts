@@ -72,9 +72,9 @@ function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
   };
 }
 
-/** Node's trusted CAs, with the certificates of NODE_EXTRA_CA_CERTS, which the launcher passes in another variable. */
+/** Node's trusted CAs, with the certificates of NODE_EXTRA_CA_CERTS. */
 function trustedByDefault(): string[] {
-  const extra = process.env["ZOETROPE_EXTRA_CA_CERTS"] ?? "";
+  const extra = process.env["NODE_EXTRA_CA_CERTS"] ?? "";
   const { rootCertificates } = process.getBuiltinModule("node:tls");
   return extra === "" ? [...rootCertificates] : [...rootCertificates, read(extra)];
 }
