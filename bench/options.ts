@@ -1,6 +1,7 @@
 /** The command line of `npm run bench`. */
-import { parseArgs } from "node:util";
-import { UsageError } from "../src/cli/command-line.ts";
+
+import { Option } from "@commander-js/extra-typings";
+import { commaList, commandLine, integer, type OptionsOf, positive } from "../src/cli/command-line.ts";
 import { SETS, type SetName } from "./scenarios.ts";
 
 /** Compares two revisions side by side. */
@@ -46,32 +47,39 @@ export interface MeasureOptions {
 
 export type BenchOptions = CompareOptions | RecordOptions | MeasureOptions;
 
-export const USAGE = `npm run bench -- [options]
+const MEASURING = ["set", "goals", "only", "peer", "rounds", "seconds", "profile", "tls", "generatorCheck"];
+/** Less than five minutes including the time that npm and the compiler need. */
+const MINUTES = 4.5;
 
-Without options: shows whether requests have become slower since the recorded commit, which is built and run alternately with the
-working tree. Detects a change of 10 % within five minutes, also on a busy machine. Exit code 1: something is slower; 2: undecided.
+export const command = commandLine(
+  "npm run bench --",
+  `Without options: shows whether requests have become slower since the recorded commit, which is built and run
+  alternately with the working tree. Detects a change of 10 % within five minutes, also on a busy machine.
 
-  --against REVISION     compare with this commit, tag or branch instead
-  --minutes M            time limit of the comparison (default 4.5)
-  --record               make the current commit the one to compare with (bench/baseline.json)
-
-To measure speed, with tables and a page with plots:
-  --set NAME             standard (5 minutes), goals, or wide (everything)
-  --goals                --set goals
-  --only NAME[,NAME…]    only measurements with this name, or else with names that contain it
-                         (1-50x50-r100: servers, sessions x outstanding, reads)
-  --peer zookeeper|DIR   alternate with Apache ZooKeeper, or with another checkout of Zoetrope, under the same load
-  --rounds N             number of runs of each scenario; the median is shown
-  --seconds S            length of a run, after a warm-up
-  --tls                  over TLS, without client certificates
-  --profile              write a CPU profile of every Zoetrope server and list its hottest functions
-  --generator-check      measure the load generator's maximum against a bare socket loop
-
-For both:
-  --out FILE             file for the results as JSON; the page is written next to it
-  --data DIR             directory for the servers' data
-  --server-build DIR     run Zoetrope servers from this build instead of build/
-  --planted-slowdown P   make Zoetrope servers use P % more CPU time, to test whether this is detected`;
+  Exit code: 1 something is slower, 2 undecided.`,
+)
+  .option("--out <file>", "file for the results as JSON; the page is written next to it")
+  .option("--data <dir>", "directory for the servers' data")
+  .option("--server-build <dir>", "run Zoetrope servers from this build instead of build/")
+  .option("--planted-slowdown <p>", "make Zoetrope servers use p % more CPU time, to test the detection", positive)
+  .optionsGroup("To compare with another commit:")
+  .addOption(new Option("--against <revision>", "compare with this commit, tag or branch instead").conflicts(MEASURING))
+  .addOption(new Option("--minutes <m>", "time limit").argParser(positive).default(MINUTES).conflicts(MEASURING))
+  .option("--record", "make the current commit the one to compare with (bench/baseline.json)")
+  .optionsGroup("To measure speed, with tables and a page with plots:")
+  .addOption(new Option("--set <name>", "standard takes 5 minutes; wide is everything").choices(SETS))
+  .option("--goals", "--set goals")
+  .option(
+    "--only <names>",
+    "only measurements with these names, or else with names that contain them (1-50x50-r100,…: servers, sessions x outstanding, reads)",
+    commaList,
+  )
+  .option("--peer <zookeeper|dir>", "alternate with Apache ZooKeeper, or with another checkout, under the same load")
+  .option("--rounds <n>", "number of runs of each scenario; the median is shown", integer(1))
+  .option("--seconds <s>", "length of a run, after a warm-up", positive)
+  .option("--tls", "over TLS, without client certificates")
+  .option("--profile", "write a CPU profile of every Zoetrope server and list its hottest functions")
+  .option("--generator-check", "measure the load generator's maximum against a bare socket loop");
 
 /** Default numbers of rounds and seconds. */
 const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, seconds: number]>> = {
@@ -80,78 +88,18 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
   goals: [3, 3],
   only: [2, 5],
 };
-/** Less than five minutes including the time that npm and the compiler need. */
-const MINUTES = 4.5;
-const MEASURING = ["set", "goals", "only", "peer", "rounds", "seconds", "profile", "tls", "generator-check"] as const;
-const COMPARING = ["against", "minutes"] as const;
 
-/** @throws UsageError, and errors of Node's parser */
-export function parseOptions(args: readonly string[]): BenchOptions {
-  const text = { type: "string" } as const;
-  const flag = { type: "boolean" } as const;
-  const { values } = parseArgs({
-    args: [...args],
-    strict: true,
-    options: {
-      against: text,
-      minutes: text,
-      record: flag,
-      set: text,
-      goals: flag,
-      only: text,
-      peer: text,
-      rounds: text,
-      seconds: text,
-      out: text,
-      data: text,
-      profile: flag,
-      tls: flag,
-      "generator-check": flag,
-      "server-build": text,
-      "planted-slowdown": text,
-    },
-  });
-  const common = {
-    out: values.out ?? null,
-    dataDir: values.data ?? null,
-    serverBuild: values["server-build"] ?? null,
-    plantedSlowdown: positive("--planted-slowdown", values["planted-slowdown"], 0),
-  };
-  const measuring = MEASURING.find((name) => values[name] !== undefined);
-  const comparing = COMPARING.find((name) => values[name] !== undefined);
-  if (measuring !== undefined && comparing !== undefined) {
-    throw new UsageError(`--${comparing} is for comparisons, and --${measuring} for tables: one or the other.`);
-  }
-  if (values.record === true) return { kind: "record" };
-  if (measuring === undefined) {
-    const minutes = positive("--minutes", values.minutes, MINUTES);
-    return { kind: "compare", against: values.against ?? null, minutes, ...common };
-  }
-  const set = values.goals === true ? "goals" : setNamed(values.set ?? "standard");
-  const only = values["generator-check"] === true ? ["bare-socket"] : (values.only?.split(",") ?? []);
-  const [rounds, seconds] = LENGTHS[only.length > 0 && values.set === undefined ? "only" : set];
-  return {
-    kind: "measure",
-    set,
-    only,
-    peer: values.peer ?? null,
-    rounds: positive("--rounds", values.rounds, rounds),
-    seconds: positive("--seconds", values.seconds, seconds),
-    profile: values.profile === true,
-    tls: values.tls === true,
-    generatorCheck: values["generator-check"] === true,
-    ...common,
-  };
-}
-
-function setNamed(name: string): SetName {
-  const found = SETS.find((set) => set === name);
-  if (found === undefined) throw new UsageError(`There is no set ${name}; there are ${SETS.join(", ")}.`);
-  return found;
-}
-
-function positive(name: string, text: string | undefined, otherwise: number): number {
-  const value = text === undefined ? otherwise : Number(text);
-  if (text !== undefined && !(value > 0)) throw new UsageError(`${name} is a number above 0, not ${text}.`);
-  return value;
+/** Decides what is asked for, and fills in the defaults that depend on other options. */
+export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
+  if (given.record) return { kind: "record" };
+  const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
+  const common = { out, dataDir, serverBuild, plantedSlowdown };
+  if (!MEASURING.some((name) => name in given))
+    return { kind: "compare", against: given.against ?? null, minutes: given.minutes, ...common };
+  const { peer = null, profile = false, tls = false, generatorCheck = false } = given;
+  const set = given.goals ? "goals" : (given.set ?? "standard");
+  const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
+  const [defaultRounds, defaultSeconds] = LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
+  const { rounds = defaultRounds, seconds = defaultSeconds } = given;
+  return { kind: "measure", set, only, peer, rounds, seconds, profile, tls, generatorCheck, ...common };
 }

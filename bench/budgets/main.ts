@@ -7,28 +7,32 @@ import { readFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
+import { Option } from "@commander-js/extra-typings";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
-import { runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { formatRow, formatTable } from "../../src/cli/table.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { COSTS, type Cost, type Place } from "./costs/index.ts";
 import { measureFairness } from "./fairness.ts";
 import { type Testimony, Witness } from "./well-behaved-client.ts";
 
-const USAGE = `npm run check:budgets -- [options] [NAME…]
+const command = commandLine(
+  "npm run tool -- budgets",
+  `Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another client reads
+  and writes every 50 ms, and ten more sessions with a timeout of 4 s send pings. None of them may be delayed or
+  lose its session, and no server may run out of memory. Finally, one client has 10,000 outstanding requests,
+  which may at most double the waits of another.
 
-Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another client reads and writes every 50 ms, and ten
-more sessions with a timeout of 4 s send pings. None of them may be delayed or lose its session, and no server may run out of memory. Finally,
-one client has 10,000 outstanding requests, which may at most double the waits of another.
-
-  NAME…        only these kinds of requests
-  --list       show the names
-  --peer zookeeper   test Apache ZooKeeper instead
-  --logs       print the servers' logs
-
-Exit code: 0 no client was affected by another, 1 some client was, 2 wrong usage.`;
+  Exit code: 0 no client was affected by another, 1 some client was, 2 wrong usage.`,
+)
+  .argument("[names...]", "only these kinds of requests")
+  .option("--list", "show the names")
+  .addOption(
+    new Option("--peer <system>", "the servers to test").choices(["zoetrope", "zookeeper"]).default("zoetrope"),
+  )
+  .option("--logs", "print the servers' logs");
 
 const CULPRIT = fileURLToPath(new URL("./costly-process.js", import.meta.url));
 const MOST_WAIT_MS = 100;
@@ -62,29 +66,23 @@ interface Answers {
   readonly ended: number;
 }
 
-await runCommand(USAGE, async (args) => {
-  const { values, positionals } = parseArgs({
-    args,
-    options: { list: { type: "boolean" }, peer: { type: "string" }, logs: { type: "boolean" } },
-    allowPositionals: true,
-  });
-  if (values.list === true) {
-    for (const { name, what } of [...COSTS, ...BUSY]) process.stdout.write(`${name.padEnd(20)} ${what}\n`);
+await runTool(command, async (names, { list, peer, logs }) => {
+  if (list) {
+    process.stdout.write(`${formatTable([...COSTS, ...BUSY].map(({ name, what }) => [name, what])).join("\n")}\n`);
     return 0;
   }
-  const unknown = positionals.find((name) => ![...COSTS, ...BUSY].some((cost) => cost.name === name));
-  if (unknown !== undefined) throw new UsageError(`There is no cost ${unknown}`);
-  const kind = values.peer === "zookeeper" ? "apache" : "zoetrope";
+  const unknown = names.find((name) => ![...COSTS, ...BUSY].some((cost) => cost.name === name));
+  if (unknown !== undefined) throw new UsageError(`There is no cost ${unknown}.`);
+  const kind = peer === "zookeeper" ? "apache" : "zoetrope";
   let failed = false;
-  const chosen = ({ name }: { readonly name: string }): boolean =>
-    positionals.length === 0 || positionals.includes(name);
+  const chosen = ({ name }: { readonly name: string }): boolean => names.length === 0 || names.includes(name);
   for (const cost of COSTS.filter(chosen)) {
     const { servers = 1, observer } = cost;
     const settings = [...(cost.http ? HTTP : []), ...(cost.settings ?? [])];
     const observers = observer === undefined ? [] : [observer];
     await using ensemble = await startEnsemble({ servers, observers, kind, settings: [...SETTINGS, ...settings] });
     failed = !(await judge(cost, ensemble)) || failed;
-    if (values.logs === true) process.stdout.write(`${ensemble.logs}\n`);
+    if (logs) process.stdout.write(`${ensemble.logs}\n`);
   }
   for (const busy of BUSY.filter(chosen)) {
     await using ensemble = await startEnsemble({ servers: 1, kind, settings: SETTINGS });
@@ -111,7 +109,7 @@ async function compare(
     const waits = `${besideMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
     return `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ${ratio} × (${control[at]?.besideMs.toFixed(1)} ms if another server has the load)`;
   });
-  process.stdout.write(`${fair ? "ok  " : "FAIL"} ${name.padEnd(20)} p99: ${shown.join("; ")}\n`);
+  printResult(fair, name, `p99: ${shown.join("; ")}`);
   return fair;
 }
 
@@ -154,13 +152,19 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   prioritize(constants.priority.PRIORITY_NORMAL);
   const running = ensemble.running.length === ensemble.servers.length;
   const fair = isFair(testimony) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
-  const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`.padStart(8));
-  process.stdout.write(
-    `${fair ? "ok  " : "FAIL"} ${cost.name.padEnd(20)} waits ${shown(testimony)} (calm ${shown(calm)}), lost ${testimony.lostConnections}, ` +
+  const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);
+  printResult(
+    fair,
+    cost.name,
+    `waits ${shown(testimony)} (calm ${shown(calm)}), lost ${testimony.lostConnections}, ` +
       `unanswered ${testimony.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ${seconds.toFixed(1)} s, ` +
-      `${running ? "" : "A SERVER ENDED, "}${answers === null ? "gave up" : `errors ${JSON.stringify(answers.errors)}, ${answers.ended} of ${answers.connections} disconnected`}\n`,
+      `${running ? "" : "A SERVER ENDED, "}${answers === null ? "gave up" : `errors ${JSON.stringify(answers.errors)}, ${answers.ended} of ${answers.connections} disconnected`}`,
   );
   return fair;
+}
+
+function printResult(fair: boolean, name: string, details: string): void {
+  process.stdout.write(`${formatRow([fair ? "ok" : "FAIL", name, details], [4, 20])}\n`);
 }
 
 function isFair({ workMs, unanswered, lostConnections }: Testimony): boolean {

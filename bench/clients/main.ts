@@ -4,46 +4,41 @@
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
+import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython } from "../../linearizability/cluster/installed.ts";
-import { runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { connect } from "../../src/client/index.ts";
 import { median } from "../measurement.ts";
 import { RESULTS } from "../paths.ts";
 import { DRIVERS, PATH } from "./drivers.ts";
 import { DATA_BYTES, MEASURED_MS, type Speed, WARM_MS, WORKS, type Work } from "./work.ts";
 
-const USAGE = `npm run bench:clients -- [options]
+const command = commandLine(
+  "npm run tool -- bench-clients",
+  `Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope,
+  node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are installed into
+  runs/bench/clients first. Clients that cannot be installed are left out.
 
-Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope, node-zookeeper-client, zookeeper (which wraps
-the C client) and kazoo. The two npm packages are installed into runs/bench/clients first. Clients that cannot be installed are left out.
-
-  --rounds N         measurements of each client and kind of request (3)
-  --peer zookeeper   use Apache ZooKeeper as the server
-
-A line such as "get x100" means: reads of ${DATA_BYTES} bytes with 100 replies outstanding.`;
+  A line such as "get x100" means: reads of ${DATA_BYTES} bytes with 100 replies outstanding.`,
+)
+  .option("--rounds <n>", "measurements of each client and kind of request", integer(1, 100), 3)
+  .addOption(new Option("--peer <system>", "use Apache ZooKeeper as the server").choices(["zookeeper"]));
 
 const FOLDER = join(RESULTS, "clients");
 const JAVASCRIPT = fileURLToPath(new URL("./javascript-client.js", import.meta.url));
 const PYTHON = fileURLToPath(new URL("../../../bench/clients/kazoo_client.py", import.meta.url));
 const KAZOO = "kazoo";
-const MOST_ROUNDS = 100;
 const RUN_LIMIT_MS = 30_000;
 
-await runCommand(USAGE, async (args) => {
-  const { values } = parseArgs({ args, options: { rounds: { type: "string" }, peer: { type: "string" } } });
-  const rounds = Number(values.rounds ?? 3);
-  if (!Number.isInteger(rounds) || rounds < 1 || rounds > MOST_ROUNDS)
-    throw new UsageError(`--rounds is a number from 1 to ${MOST_ROUNDS}, not ${values.rounds}`);
-  if (values.peer !== undefined && values.peer !== "zookeeper")
-    throw new UsageError(`--peer is zookeeper, not ${values.peer}`);
-  if (values.peer !== undefined && apacheClassPath === null) throw new UsageError("Apache ZooKeeper is not installed");
+await runTool(command, async ({ rounds, peer }) => {
+  if (peer !== undefined && apacheClassPath === null) throw new UsageError("Apache ZooKeeper is not installed.");
   const clients = await installedClients();
   await using ensemble = await startEnsemble({
     servers: 1,
-    kind: values.peer === undefined ? "zoetrope" : "apache",
+    kind: peer === undefined ? "zoetrope" : "apache",
     settings: ["forceSync=no"],
   });
   const zk = connect(ensemble.addresses);
@@ -59,14 +54,14 @@ async function compared(work: Work, clients: readonly string[], ensemble: Ensemb
   for (let round = 0; round < rounds; round++)
     for (const [client, all] of speeds) all.push(await measure(client, work, ensemble.addresses));
   const [own = []] = speeds.values();
-  const lines = [...speeds].map(([client, all]) => {
+  const rows = [...speeds].map(([client, all]) => {
     const ratio = median(all.map(({ perSecond }, i) => (own[i] as Speed).perSecond / perSecond));
     const perSecond = Math.round(median(all.map((speed) => speed.perSecond))).toLocaleString("en");
     const cpu = median(all.map((speed) => speed.cpuPerOperation)).toFixed(1);
-    const times = all === own ? "" : `   zoetrope is ${ratio.toFixed(1)} times as fast`;
-    return `  ${client.padEnd(24)}${perSecond.padStart(9)} /s${cpu.padStart(9)} µs CPU${times}`;
+    const times = all === own ? "" : `zoetrope is ${ratio.toFixed(1)} times as fast`;
+    return [client, `${perSecond} /s`, `${cpu} µs CPU`, times];
   });
-  return [`${work.kind} x${work.outstanding}`, ...lines].join("\n");
+  return [`${work.kind} x${work.outstanding}`, ...formatTable(rows, { right: [1, 2], indent: 2 })].join("\n");
 }
 
 async function measure(client: string, { kind, outstanding }: Work, address: string): Promise<Speed> {

@@ -1,13 +1,13 @@
-import { noArguments, runCommand } from "../../src/cli/command-line.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { HISTORY } from "../paths.ts";
 import { recall, trend } from "./history.ts";
 
-const USAGE = `npm run bench:history
+const command = commandLine(
+  "npm run tool -- bench-history",
+  "Shows how the costs of requests have changed over the comparisons of npm run bench on this machine.",
+);
 
-Shows how the costs of requests have changed over the comparisons of npm run bench on this machine.`;
-
-await runCommand(USAGE, (args) => {
-  noArguments(args);
+await runTool(command, () => {
   process.stdout.write(`${trend(recall(HISTORY))}\n`);
   return 0;
 });

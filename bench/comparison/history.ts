@@ -1,6 +1,7 @@
 /** `npm run bench:history`: how costs have changed over the comparisons made on this machine, one line per figure. */
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { formatTable } from "../../src/cli/table.ts";
 import type { Change } from "./compare.ts";
 
 export interface HistoryEntry {
@@ -41,14 +42,14 @@ export function trend(entries: readonly HistoryEntry[]): string {
   const [first, last] = [own[0], own.at(-1)];
   if (first === undefined || last === undefined) return "Nothing was compared here yet: npm run bench does.";
   const names = [...new Set(own.flatMap(({ changes }) => Object.keys(changes)))];
-  const widest = Math.max(...names.map((name) => name.length));
+  const rows = names.map((name) => {
+    const changes = own.flatMap(({ changes: of }) => of[name] ?? []);
+    return [name, bars(changes), percent(changes.at(-1)!)];
+  });
   return [
     `Costs compared with ${against}, ${own.length} times from ${first.date.slice(0, 16)} (${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
     "",
-    ...names.map((name) => {
-      const changes = own.flatMap(({ changes: of }) => of[name] ?? []);
-      return `${name.padEnd(widest)}  ${bars(changes).padStart(SHOWN)}  ${percent(changes.at(-1)!).padStart(8)}`;
-    }),
+    ...formatTable(rows, { right: [1, 2] }),
   ].join("\n");
 }
 

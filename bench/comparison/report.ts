@@ -1,4 +1,6 @@
 /** Prints a comparison as a table with a conclusion, and as an HTML page. */
+
+import { formatTable } from "../../src/cli/table.ts";
 import { STYLE } from "../report/page-style.ts";
 import { escaped } from "../report/svg.ts";
 import { inUnit } from "../report/table.ts";
@@ -11,18 +13,7 @@ const HEAD = ["cost of", "now", "before", "change", "sure to", ""];
 const FULL = 0.3;
 
 export function changesTable(changes: readonly Change[]): string {
-  const rows = [HEAD, ...changes.map((change) => cells(change))];
-  const widths = HEAD.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
-  return rows
-    .map((row) =>
-      row
-        .map((text, column) =>
-          column === 0 || column === 5 ? text.padEnd(widths[column]!) : text.padStart(widths[column]!),
-        )
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
+  return formatTable([HEAD, ...changes.map(cells)], { right: [1, 2, 3, 4] }).join("\n");
 }
 
 function cells(change: Change): string[] {

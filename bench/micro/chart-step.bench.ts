@@ -4,6 +4,7 @@
  */
 import { assign, initialTransition, setup, transition } from "xstate";
 import { chartActions } from "../../spec/chart-actions.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
 import { initialStep, step } from "../../src/common/charts/chart-step.ts";
 import { compileTable } from "../../src/common/charts/compiled-table.ts";
@@ -56,7 +57,8 @@ function measure(name: string, steps: number, pair: () => void): void {
   const started = process.hrtime.bigint();
   for (let i = 0; i < steps / 2; i++) pair();
   const ns = Number(process.hrtime.bigint() - started) / steps;
-  process.stdout.write(`${name.padEnd(48)} ${ns >= 100 ? `${(ns / 1000).toFixed(2)} µs` : `${ns.toFixed(1)} ns`}\n`);
+  const time = ns >= 100 ? `${(ns / 1000).toFixed(2)} µs` : `${ns.toFixed(1)} ns`;
+  process.stdout.write(`${formatRow([name, time], [47])}\n`);
 }
 
 let [publicSnapshot] = initialTransition(nestedMachine);

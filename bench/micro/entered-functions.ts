@@ -1,6 +1,4 @@
 /**
- * Which functions one request enters: `node build/bench/micro/entered-functions.js [--list]`
- *
  * Starts a standalone server in this process and counts, with V8's precise coverage, the functions of `src/` and `spec/`
  * that are called between a request and its answer, and until the server is idle again. Functions that only some of
  * several equal requests enter belong to timers or to rare work, and are not counted.
@@ -12,11 +10,18 @@ import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { argumentsOf, commandLine } from "../../src/cli/command-line.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
 import { startServer } from "../../src/host/start-server.ts";
 import { connectFrame, dataOf, frame } from "../load/requests.ts";
+
+const command = commandLine(
+  "node build/bench/micro/entered-functions.js",
+  "Counts the functions that one request enters.",
+).option("--list", "print their names");
+const [{ list }] = await argumentsOf(command);
 
 /** Requests before the counted one, so that rare work (growing buffers, new files) is done. */
 const EARLIER_REQUESTS = 50;
@@ -86,7 +91,7 @@ for (const [name, request] of Object.entries(requests)) {
   }
   const files = new Set(entered.map((one) => one.split(" ")[0]));
   process.stdout.write(`${name}: ${entered.length} functions in ${files.size} files\n`);
-  if (process.argv.includes("--list")) process.stdout.write(`${entered.map((one) => `  ${one}\n`).join("")}`);
+  if (list) process.stdout.write(`${entered.map((one) => `  ${one}\n`).join("")}`);
 }
 socket.destroy();
 server.stop();

@@ -1,9 +1,8 @@
-/**
- * Cost of single components: codec, tree, commit point, session expiry. `node build/bench/micro/parts.bench.js [part of
- * a name]`
- */
+/** Microbenchmarks of single components. */
 import { commitPoint } from "../../spec/quorum.ts";
 import { makeZxid, type ServerId, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
+import { argumentsOf, commandLine } from "../../src/cli/command-line.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -13,7 +12,11 @@ import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { dataOf, nodePath, OPEN_ACL, ROOT } from "../load/requests.ts";
 
-const only = process.argv[2] ?? "";
+const command = commandLine(
+  "node build/bench/micro/parts.bench.js",
+  "Cost of single components: codec, tree, commit point, session expiry.",
+).argument("[name]", "only measurements whose name contains this", "");
+const [only] = await argumentsOf(command);
 const value = dataOf(1024);
 const TICK_MS = 2000;
 
@@ -30,7 +33,12 @@ function measure(name: string, times: number, work: (i: number) => void): void {
   const started = cpuNs();
   for (let i = 0; i < times; i++) work(i);
   const ns = (cpuNs() - started) / times;
-  process.stdout.write(`${name.padEnd(52)} ${ns >= 1000 ? `${(ns / 1000).toFixed(2)} µs` : `${ns.toFixed(1)} ns`}\n`);
+  print(name, ns);
+}
+
+function print(name: string, ns: number): void {
+  const time = ns >= 1000 ? `${(ns / 1000).toFixed(2)} µs` : `${ns.toFixed(1)} ns`;
+  process.stdout.write(`${formatRow([name, time], [51])}\n`);
 }
 
 function bytesOf(write: (writer: JuteWriter) => void): Buffer {
@@ -115,7 +123,5 @@ for (const sessions of [1000, 100_000, 1_000_000]) {
   const started = cpuNs();
   const expired = tracker.expire(nowMs + 60_000).length;
   const ns = (cpuNs() - started) / expired;
-  process.stdout.write(
-    `${`sessions: expire one of ${expired.toLocaleString("en-US")}`.padEnd(52)} ${ns.toFixed(1)} ns\n`,
-  );
+  print(`sessions: expire one of ${expired.toLocaleString("en-US")}`, ns);
 }

@@ -1,7 +1,7 @@
-/**
- * Cost of a request inside the servers, without sockets and disks: `node build/bench/micro/request-path.bench.js
- * [seconds] [part of a name]`
- */
+/** Microbenchmark of the request path. */
+
+import { argumentsOf, commandLine, positive } from "../../src/cli/command-line.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import { connectFrame, mixedRing, preparingRing, type RequestRing } from "../load/requests.ts";
 import { MiniWorld } from "./in-process-ensemble.ts";
 
@@ -11,7 +11,13 @@ const CREATED_AT_ONCE = 1001;
 const SMALL = { valueBytes: 1024, nodes: 1000 };
 /** Far larger than the CPU caches, so that waits for memory dominate. */
 const LARGE = { valueBytes: 100, nodes: 1_000_000 };
-const seconds = Number(process.argv[2] ?? 2);
+const command = commandLine(
+  "node build/bench/micro/request-path.bench.js",
+  "Cost of a request inside the servers, without sockets and disks.",
+)
+  .argument("[seconds]", "length of each measurement", positive, 2)
+  .argument("[name]", "only measurements whose name contains this", "");
+const [seconds, only] = await argumentsOf(command);
 
 class Client {
   replies = 0;
@@ -71,12 +77,10 @@ function measure(name: string, servers: number, readPercent: number, mix = SMALL
   const { user, system } = process.cpuUsage(before);
   const answered = clients.reduce((sum, { replies }) => sum + replies, 0);
   if (answered !== operations) throw new Error(`${answered} replies to ${operations} requests`);
-  process.stdout.write(
-    `${name.padEnd(28)} ${((user + system) / operations).toFixed(2).padStart(7)} µs CPU per operation\n`,
-  );
+  const cost = `${((user + system) / operations).toFixed(2)} µs CPU per operation`;
+  process.stdout.write(`${formatRow([name, cost], [27, 28], { right: [1] })}\n`);
 }
 
-const only = process.argv[3] ?? "";
 function measureIf(name: string, servers: number, readPercent: number, mix = SMALL): void {
   if (name.includes(only)) measure(name, servers, readPercent, mix);
 }

@@ -1,12 +1,11 @@
-/**
- * Storage on a real disk: checksum, group commit, snapshot and recovery of a large tree, replay of a long log. `node
- * build/bench/micro/storage.bench.js [directory] [znodes]`
- */
+/** Microbenchmarks of storage. */
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
+import { argumentsOf, commandLine, integer } from "../../src/cli/command-line.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import type { DiskEffect } from "../../src/common/io/disk-io.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -18,8 +17,14 @@ import { DEFAULT_STORAGE_CONFIG, type StorageFact } from "../../src/server/persi
 import { Database } from "../../src/server/tree/database.ts";
 
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
-const root = mkdtempSync(join(process.argv[2] ?? tmpdir(), "storage-bench-"));
-const znodes = Number(process.argv[3] ?? 1_000_000);
+const command = commandLine(
+  "node build/bench/micro/storage.bench.js",
+  "Storage on a real disk: checksum, group commit, snapshot and recovery of a large tree, replay of a long log.",
+)
+  .argument("[directory]", "where the files are written", tmpdir())
+  .argument("[znodes]", "size of the tree", integer(1), 1_000_000);
+const [directory, znodes] = await argumentsOf(command);
+const root = mkdtempSync(join(directory, "storage-bench-"));
 
 /** The storage of one server, run like in production. */
 class Rig {
@@ -82,7 +87,7 @@ function entryOf(txn: Txn): Buffer {
 }
 
 function tell(name: string, result: string): void {
-  process.stdout.write(`${name.padEnd(44)} ${result}\n`);
+  process.stdout.write(`${formatRow([name, result], [43])}\n`);
 }
 
 function benchAdler(bytes: number): void {

@@ -1,6 +1,8 @@
 /**
  * The project's performance goals, most of them as ratios to Apache ZooKeeper in the same run, and the measured values.
  */
+
+import { formatTable } from "../../src/cli/table.ts";
 import { type LoadMeasurement, type Measurement, median } from "../measurement.ts";
 import { eventsOf, figureOf, inUnit, loadsOf, ratiosOf } from "./table.ts";
 
@@ -129,12 +131,12 @@ export function goalsOf(all: readonly Measurement[], ours: string, theirs: strin
 }
 
 export function goalsTable(results: readonly GoalResult[]): string {
-  const widest = Math.max(...results.map(({ what }) => what.length));
-  const measured = Math.max(...results.map((result) => result.measured.length));
-  const lines = results.map(
-    ({ what, goal, measured: text, met }) =>
-      `${what.padEnd(widest)}  ${goal.padStart(8)}  ${text.padEnd(measured)}  ${met === null ? "–" : met ? "met" : "MISSED"}`,
-  );
+  const rows = results.map(({ what, goal, measured, met }) => [
+    what,
+    goal,
+    measured,
+    met === null ? "–" : met ? "met" : "MISSED",
+  ]);
   const count = (wanted: boolean) => results.filter(({ met }) => met === wanted).length;
-  return ["Goals", ...lines, `${count(true)} met, ${count(false)} missed`].join("\n");
+  return ["Goals", ...formatTable(rows, { right: [1] }), `${count(true)} met, ${count(false)} missed`].join("\n");
 }

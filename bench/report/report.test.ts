@@ -22,7 +22,7 @@ test("a table has one line per system and the ratio to the other system", () => 
   const at = lines.indexOf("1 server, 50 × 50, reads");
   expect(lines[at + 1]).toMatch(/^ {2}zoetrope +5,000 .* 3 ms +0\.02 +40 %$/);
   expect(lines[at + 3]).toMatch(/^ {2}ratio +9\.00 × +0\.11 ×/);
-  expect(text).toContain("zoetrope 100.0 ms   zookeeper 250.0 ms   0.40 ×");
+  expect(text).toContain("zoetrope 100.0 ms  zookeeper 250.0 ms  0.40 ×");
 });
 
 test("goals are met, missed or not measured", () => {

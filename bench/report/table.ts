@@ -1,4 +1,6 @@
 /** Results as tables for a terminal: one line per scenario and system, with the ratio below the second system. */
+
+import { formatTable } from "../../src/cli/table.ts";
 import { type EventMeasurement, type LoadMeasurement, type Measurement, median, type Unit } from "../measurement.ts";
 import type { Scenario } from "../scenarios.ts";
 
@@ -25,7 +27,6 @@ export const COLUMNS: readonly Column[] = [
 ];
 /** Columns without a ratio, since they do not measure the system itself. */
 const WITHOUT_RATIO = ["stall", "steps/k", "load CPU"];
-const WIDTH = 10;
 
 export function table(scenarios: readonly Scenario[], systems: readonly string[], all: readonly Measurement[]): string {
   return [loadTable(scenarios, systems, all), eventTable(scenarios, all)].filter((text) => text !== "").join("\n\n");
@@ -35,18 +36,14 @@ export function table(scenarios: readonly Scenario[], systems: readonly string[]
 function loadTable(scenarios: readonly Scenario[], systems: readonly string[], all: readonly Measurement[]): string {
   const measured = scenarios.filter(({ name }) => systems.every((system) => loadsOf(all, name, system).length > 0));
   if (measured.length === 0) return "";
-  const widest = Math.max(...measured.map(({ title }) => title.length), ...systems.map((name) => name.length + 2));
-  const lines = ["".padEnd(widest) + COLUMNS.map(({ head }) => head.padStart(WIDTH)).join("")];
+  const rows = [["", ...COLUMNS.map(({ head }) => head)]];
   for (const { name, title } of measured) {
-    lines.push(title);
     const runs = systems.map((system) => loadsOf(all, name, system));
-    for (const [i, system] of systems.entries()) {
-      lines.push(`  ${system}`.padEnd(widest) + COLUMNS.map((c) => cell(c, runs[i] ?? []).padStart(WIDTH)).join(""));
-    }
+    rows.push([title], ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]));
     const [ours, theirs] = runs;
-    if (ours !== undefined && theirs !== undefined) lines.push("  ratio".padEnd(widest) + ratios(ours, theirs));
+    if (ours !== undefined && theirs !== undefined) rows.push(["  ratio", ...ratios(ours, theirs)]);
   }
-  return lines.join("\n");
+  return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
 }
 
 export function loadsOf(all: readonly Measurement[], scenario: string, system: string): LoadMeasurement[] {
@@ -62,12 +59,12 @@ export function cell({ value, show }: Column, runs: readonly LoadMeasurement[]):
   return values.length === 0 ? "–" : show(median(values));
 }
 
-function ratios(ours: readonly LoadMeasurement[], theirs: readonly LoadMeasurement[]): string {
+function ratios(ours: readonly LoadMeasurement[], theirs: readonly LoadMeasurement[]): string[] {
   return COLUMNS.map(({ head, value }) => {
-    if (WITHOUT_RATIO.includes(head)) return "".padStart(WIDTH);
+    if (WITHOUT_RATIO.includes(head)) return "";
     const ratio = median(ratiosOf(ours, theirs, (m) => value(m) ?? Number.NaN));
-    return `${ratio.toFixed(2)} ×`.padStart(WIDTH);
-  }).join("");
+    return `${ratio.toFixed(2)} ×`;
+  });
 }
 
 /** Ratios of our results to the peer's, by pairs of runs. */
@@ -87,14 +84,15 @@ function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[])
     lines.push(title);
     const figures = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
     const systems = [...new Set(measured.map((m) => m.system))];
-    for (const figure of figures) {
+    const rows = figures.map((figure) => {
       const values = systems.map((system) => figureOf(measured, system, figure));
-      const shown = values.map((it, i) => (it === null ? null : `${systems[i]} ${inUnit(it.value, it.unit)}`));
+      const shown = values.map((it, i) => (it === null ? "" : `${systems[i]} ${inUnit(it.value, it.unit)}`));
       const [ours, theirs] = values;
       const comparable = ours != null && theirs != null && theirs.value > 0;
-      const ratio = comparable ? `${(ours.value / theirs.value).toFixed(2)} ×` : null;
-      lines.push(`  ${figure.padEnd(44)}${[...shown, ratio].filter((text) => text !== null).join("   ")}`);
-    }
+      const ratio = comparable ? `${(ours.value / theirs.value).toFixed(2)} ×` : "";
+      return [figure, ...shown, ratio];
+    });
+    lines.push(...formatTable(rows, { indent: 2 }));
   }
   return lines.join("\n");
 }

@@ -2,34 +2,62 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { isMisuse, runCommand } from "../../src/cli/command-line.ts";
+import { Option } from "@commander-js/extra-typings";
+import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { OperatingError } from "../../src/common/errors.ts";
 import { newestRun, openRun, reportPath } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
 import { writeReport } from "../report/index.ts";
 import type { Result } from "./check-history.ts";
 import { checkRun, EXIT_CODES, type Judgement } from "./check-run.ts";
-import { checkForeign } from "./foreign/check-foreign.ts";
-import { type CheckArguments, type Foreign, parseArguments, USAGE } from "./options.ts";
-import { linesOf } from "./print.ts";
+import { checkForeign, type Foreign } from "./foreign/check-foreign.ts";
+import { labelledLine, linesOf } from "./print.ts";
 import { measureSpeed } from "./speed.ts";
 
 const PATIENCE_S = 5;
 const FAULTS = fileURLToPath(new URL("../run/main.js", import.meta.url));
 
-function main(args: readonly string[]): number {
-  const asked = parseArguments(args);
-  if (asked.speed) return measureSpeed(print);
-  if (asked.foreign !== null) return worst(asked.runs.map((file) => foreign(file, asked.foreign!)));
-  const runs = asked.runs.length > 0 ? asked.runs : [newestRun(asked.under) ?? smokeRun(asked.under)];
-  return worst(runs.map((path) => (path === null ? "unknown" : one(path, asked))));
+const DEFAULT_FORMATS = { register: "jepsen", kv: "edn" } as const;
+
+const command = commandLine(
+  "npm run check:linearizability --",
+  `Checks runs of npm run faults: the given ones, or the newest in runs/. If there is no run, it starts a smoke run first.
+
+  Exit code: 0 valid, 1 violation, 2 unknown: no answer, vacuous, cut off, A and B disagree, or the harness failed.`,
+)
+  .argument("[runs...]", "run folders, or only history files (implies --black-box)")
+  .option("--under <dir>", "directory in which the newest run is searched", "runs")
+  .option("--black-box", "use only what clients saw, not the servers' logs")
+  .option("--no-traces", "do not check the servers' traces")
+  .option("--speed", "measure the speed: a million operations for algorithm A, 50,000 on 250 keys for B")
+  .optionsGroup("Histories of other systems; each file is checked by search:")
+  .addOption(new Option("--model <name>", "what the operations act on").choices(["register", "kv"]))
+  .addOption(
+    new Option(
+      "--format <name>",
+      'jepsen, the default for register: lines like "3 :invoke :cas [1 2]", ended by :ok, :fail or :info; ' +
+        "edn, the default for kv: maps with :process, :type, :f (:get, :put, :append), :key, :value",
+    ).choices(["jepsen", "edn"]),
+  );
+
+type Options = OptionsOf<typeof command>;
+
+function main(paths: readonly string[], options: Options): number {
+  const { model, format, under } = options;
+  if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
+  if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
+  if (options.speed) return measureSpeed(print);
+  if (model !== undefined)
+    return worst(paths.map((file) => foreign(file, { model, format: format ?? DEFAULT_FORMATS[model] })));
+  const runs = paths.length > 0 ? paths : [newestRun(under) ?? smokeRun(under)];
+  return worst(runs.map((path) => (path === null ? "unknown" : one(path, options))));
 }
 
-function one(path: string, { blackBox, traces }: CheckArguments): Result {
+function one(path: string, { blackBox, traces }: Options): Result {
   print(path);
   try {
     const run = openRun(path);
-    if (run.manifest.command !== "") print(`  ${"made by".padEnd(16)}${run.manifest.command}`);
+    if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
     const judgement = checkRun(run, { traces, progress: progressOf(), ...(blackBox ? { box: "black" } : {}) });
     const lines = linesOf(judgement);
     print(lines.slice(0, -1).join("\n"));
@@ -113,11 +141,11 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-await runCommand(USAGE, (args) => {
+await runTool(command, (paths, options) => {
   try {
-    return main(args);
+    return main(paths, options);
   } catch (error) {
-    if (isMisuse(error)) throw error;
+    if (error instanceof UsageError) throw error;
     // A fault of the checker is not a violation.
     process.stderr.write(`${(error as Error).stack ?? error}\n`);
     return EXIT_CODES.unknown;

@@ -2,6 +2,8 @@
  * Prints a judgement: one line per check with counts and times, then violations with their operations, then the
  * verdict.
  */
+
+import { formatRow } from "../../src/cli/table.ts";
 import { isRead, isWrite, Op } from "../history/operations.ts";
 import type { Judgement } from "./check-run.ts";
 import { describeOp } from "./describe.ts";
@@ -19,9 +21,9 @@ export function linesOf(judgement: Judgement): string[] {
   return [
     ...checks(judgement).map(([name, what, ms]) => {
       const took = ms === null ? "" : `  (${(ms / 1000).toFixed(1)} s)`;
-      return `  ${name.padEnd(16)}${what}${took}`;
+      return labelledLine(name, `${what}${took}`);
     }),
-    ...remarks.map((remark) => `  remark          ${remark}`),
+    ...remarks.map((remark) => labelledLine("remark", remark)),
     ...broken.map(({ reason, summary }) => `NO VERDICT, ${reason}: ${summary}`),
     ...(broken.length > 0 && violations.length > 0 ? ["By itself, what is there already shows:"] : []),
     ...violations.slice(0, SHOWN).flatMap((violation) => describe(judgement, violation)),
@@ -29,6 +31,10 @@ export function linesOf(judgement: Judgement): string[] {
     ...doubts.filter((doubt) => !isRecordBroken(doubt)).map(({ reason, summary }) => `DOUBT ${reason}: ${summary}`),
     `verdict: ${verdict}${verdict === "unknown" ? `, ${doubts[0]!.reason}` : ""}`,
   ];
+}
+
+export function labelledLine(label: string, text: string): string {
+  return formatRow([label, text], [14], { indent: 2 });
 }
 
 type Check = readonly [name: string, what: string, ms: number | null];

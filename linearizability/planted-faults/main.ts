@@ -6,7 +6,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { filesOnly, runCommand, UsageError } from "../../src/cli/command-line.ts";
+import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { checkRun } from "../checker/check-run.ts";
 import { openRun } from "../history/run-folder.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
@@ -20,20 +21,23 @@ const BUILD = fileURLToPath(new URL("../../", import.meta.url));
 const SECONDS = 34;
 const SECONDS_WITHOUT_NEMESIS = 14;
 
-const USAGE = `npm run check:planted-faults -- [NAME…]
+const FAULT_ROWS = PLANTED_FAULTS.map(({ name, about }) => [name, about]);
 
-Plants one fault after the other in a copy of the build, runs an ensemble of it, and tests whether the history checker reports a property
-that the fault violates. Each takes up to a minute.
+const command = commandLine(
+  "npm run tool -- planted-faults",
+  `Plants one fault after the other in a copy of the build, runs an ensemble of it, and tests whether the history
+  checker reports a property that the fault violates. Each takes up to a minute.
 
-${PLANTED_FAULTS.map(({ name, about }) => `  ${name.padEnd(18)}${about}`).join("\n")}
-
-Exit code: 0 all faults were detected, 1 one was missed, 2 wrong usage.`;
+  Exit code: 0 all faults were detected, 1 one was missed, 2 wrong usage.`,
+)
+  .argument("[names...]", "only these faults")
+  .addHelpText("after", ["", "Faults:", ...formatTable(FAULT_ROWS, { indent: 2 })].join("\n"));
 
 type Outcome = "flagged" | "missed" | "skipped";
 
 async function main(names: readonly string[]): Promise<number> {
   const unknown = names.find((name) => !PLANTED_FAULTS.some((fault) => fault.name === name));
-  if (unknown !== undefined) throw new UsageError(`There is no fault named ${unknown}`);
+  if (unknown !== undefined) throw new UsageError(`There is no fault named ${unknown}.`);
   const chosen = PLANTED_FAULTS.filter(({ name }) => names.length === 0 || names.includes(name));
   const outcomes: Outcome[] = [];
   for (const fault of chosen) outcomes.push(await tried(fault));
@@ -106,5 +110,5 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-await runCommand(USAGE, (args) => main(filesOnly(args)));
+await runTool(command, main);
 process.exit();

@@ -1,9 +1,9 @@
 /** `npm run faults`: injects faults into ensembles of real processes and records what clients see. */
 import { writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { runCommand } from "../../src/cli/command-line.ts";
+import { type OptionsOf, runTool } from "../../src/cli/command-line.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { list, parseOptions, USAGE } from "./options.ts";
+import { command, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { Recorder } from "./recorder.ts";
 import { type RunResult, run } from "./run.ts";
@@ -13,13 +13,12 @@ import type { RunPlan } from "./tiers.ts";
 /** 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or the tools failed. */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
 
-async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args);
-  if (options === "list") {
+async function main(options: OptionsOf<typeof command>): Promise<number> {
+  if (options.list) {
     process.stdout.write(list());
     return EXIT.fine;
   }
-  const { plans, out } = options;
+  const plans = plansOf(options);
   const interruption = new AbortController();
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(name, () => {
@@ -31,7 +30,7 @@ async function main(args: readonly string[]): Promise<number> {
   for (const [index, plan] of plans.entries()) {
     if (interruption.signal.aborted) break;
     const title = plans.length > 1 ? `run ${index + 1} of ${plans.length}: ` : "";
-    worst = Math.max(worst, await one(plan, resolve(out), title, interruption.signal));
+    worst = Math.max(worst, await one(plan, resolve(options.out), title, interruption.signal));
   }
   return interruption.signal.aborted ? EXIT.interrupted : worst;
 }
@@ -82,6 +81,6 @@ function summary({ counts, tally, findings, missing }: RunResult): string {
   return lines.join("\n");
 }
 
-await runCommand(USAGE, main);
+await runTool(command, main);
 // Sockets of abandoned clients would keep the process alive.
 process.exit();

@@ -33,10 +33,6 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   soak: { about: "a million operations and more under everything at once, 5 servers: some 90 minutes" },
 };
 
-export function isTier(name: string): name is Tier {
-  return Object.hasOwn(TIERS, name);
-}
-
 /**
  * Three workloads share an ensemble: together they produce enough load, and each remains small enough for the search.
  */

@@ -1,7 +1,8 @@
 /** `npm run coverage:charts`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { noArguments, runCommand } from "../../src/cli/command-line.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import { COVERAGE_SOURCES, type CoverageData } from "../diagrams/coverage.ts";
 import { COVERAGE_FILE } from "../diagrams/files.ts";
 import { measure } from "./measure.ts";
@@ -10,13 +11,13 @@ import { UNFIRED } from "./uncovered-transitions.ts";
 const SEEDS = 40;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-const USAGE = `npm run coverage:charts
+const command = commandLine(
+  "npm run tool -- chart-coverage",
+  `Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes
+  of CPU), and writes docs/charts/coverage.json for npm run diagrams.`,
+);
 
-Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes of CPU), and writes
-docs/charts/coverage.json for npm run diagrams.`;
-
-await runCommand(USAGE, async (args) => {
-  noArguments(args);
+await runTool(command, async () => {
   const charts = await measure({
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
     faultMs: 12_000,
@@ -41,7 +42,7 @@ await runCommand(USAGE, async (args) => {
     const sources = Object.values(transitions);
     const by = COVERAGE_SOURCES.map((source) => `${source} ${sources.filter((it) => it.includes(source)).length}`);
     const any = sources.filter((it) => it.length > 0).length;
-    say(`${chart.padEnd(20)} ${sources.length} transitions: ${by.join(", ")}, any ${any}`);
+    say(formatRow([chart, `${sources.length} transitions: ${by.join(", ")}, any ${any}`], [19]));
     for (const [key, taken] of Object.entries(transitions)) {
       if (taken.length === 0) say(`  never: ${key} (${UNFIRED[chart]?.[key] ?? "NO REASON GIVEN"})`);
     }

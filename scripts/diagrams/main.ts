@@ -1,15 +1,16 @@
 /** `npm run diagrams`: draws every chart of spec/charts.ts into docs/charts. */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { filesOnly, runCommand } from "../../src/cli/command-line.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { COVERAGE_FILE, drawnFiles } from "./files.ts";
 
-const USAGE = `npm run diagrams [-- DIR]
+const command = commandLine("npm run diagrams --", "Draws every chart of spec/charts.ts.").argument(
+  "[dir]",
+  "directory for the files",
+  "docs/charts",
+);
 
-Draws every chart of spec/charts.ts into DIR (default docs/charts).`;
-
-await runCommand(USAGE, async (args) => {
-  const [directory = "docs/charts"] = filesOnly(args);
+await runTool(command, async (directory) => {
   mkdirSync(directory, { recursive: true });
   const { files } = await drawnFiles(directory);
   for (const name of readdirSync(directory)) {

@@ -19,9 +19,16 @@ export type OptionsOf<C extends { opts(): unknown }> = ReturnType<C["opts"]>;
 /** The work of a command: receives the declared arguments, then the options, and returns the exit code. */
 type Main<Args extends unknown[], Options> = (...given: [...Args, Options]) => number | Promise<number>;
 
-/** Begins the declaration of a command. `name` is what a user types, such as `npm run bench --`. */
+/**
+ * Begins the declaration of a command. `name` is what a user types, such as `npm run bench --`. Empty lines separate the
+ * paragraphs of `description`, which are wrapped to the width of the terminal.
+ */
 export function commandLine(name: string, description: string): Command {
-  return new Command(name).description(description).exitOverride().configureOutput({ outputError: printMisuse });
+  const paragraphs = description.split("\n\n").map((text) => text.trim().replaceAll(/\n */g, " "));
+  return new Command(name)
+    .description(paragraphs.join("\n\n"))
+    .exitOverride()
+    .configureOutput({ outputError: printMisuse });
 }
 
 export function setMain<Args extends unknown[], Options extends OptionValues>(
@@ -41,7 +48,7 @@ export async function execute<Args extends unknown[], Options extends OptionValu
   try {
     await command.parseAsync(args, { from: "user" });
   } catch (error) {
-    if (error instanceof UsageError) printMisuse(error.message);
+    if (error instanceof UsageError) process.stderr.write(`${error.message}\n`);
     else if (!(error instanceof CommanderError)) throw error;
     // commander also throws after it has printed the help that was asked for.
     process.exitCode = error instanceof CommanderError && error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
@@ -63,6 +70,18 @@ export function runTool<Args extends unknown[], Options extends OptionValues>(
   onClosedOutput(() => process.exit());
   setMain(command, main);
   return execute(command, process.argv.slice(2));
+}
+
+/** For a script that works at the top level: returns its arguments, or exits after help or wrong usage. */
+export async function argumentsOf<Args extends unknown[], Options extends OptionValues>(
+  command: Command<Args, Options>,
+): Promise<[...Args, Options]> {
+  let parsed: [...Args, Options] | undefined;
+  await runTool(command, (...given) => {
+    parsed = given;
+    return 0;
+  });
+  return parsed ?? process.exit();
 }
 
 /** Calls `then` instead of failing when the reader of the output has exited. */
@@ -87,6 +106,10 @@ export function atLeast(least: number): (text: string) => number {
 }
 
 export const positive = numberParser("a number above 0", (value) => value > 0);
+
+export function commaList(text: string): string[] {
+  return text.split(",");
+}
 
 function numberParser(expected: string, isValid: (value: number) => boolean): (text: string) => number {
   return (text) => {

@@ -11,7 +11,7 @@ import { execa } from "execa";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { noArguments, runCommand } from "../../src/cli/command-line.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { DASHBOARD_METRICS } from "./dashboard.ts";
@@ -22,12 +22,13 @@ const PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvi
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-const USAGE = `npm run check:alerts
+const command = commandLine(
+  "npm run tool -- alerts",
+  `Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they can be
+  provoked. Takes about a minute.`,
+);
 
-Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they can be provoked. Takes about a minute.`;
-
-async function main(args: readonly string[]): Promise<number> {
-  noArguments(args);
+async function main(): Promise<number> {
   for (const tool of ["prometheus", "strace"])
     if (spawnSync(tool, ["--version"]).error !== undefined) {
       say(`${tool} is not installed: nothing was checked.`);
@@ -135,4 +136,4 @@ async function noLeader(ensemble: Ensemble, prometheus: Prometheus): Promise<voi
   await fires(prometheus, "LeaderElected");
 }
 
-await runCommand(USAGE, main);
+await runTool(command, main);

@@ -9,6 +9,12 @@ import { type ForeignModel, RegisterModel, ValueModel } from "./models.ts";
 
 export type ModelName = "register" | "kv";
 
+/** How to read and judge a history of another system. */
+export interface Foreign {
+  readonly model: ModelName;
+  readonly format: "jepsen" | "edn";
+}
+
 export interface ForeignVerdict {
   readonly verdict: "valid" | "violation" | "unknown";
   readonly operations: number;

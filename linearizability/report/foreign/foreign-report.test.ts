@@ -6,9 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Random } from "../../../src/testing/random.ts";
-import { checkForeign, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
+import { checkForeign, type Foreign, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
-import type { Foreign } from "../../checker/options.ts";
 import { writeForeignReport } from "./index.ts";
 import { smallestOf } from "./smallest.ts";
 

@@ -1,11 +1,10 @@
 /** The report on an invalid foreign history: the same page, story and data as for our own runs. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import type { BrokenKey, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
+import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import { describeForeign } from "../../checker/foreign/describe.ts";
 import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
-import type { Foreign } from "../../checker/options.ts";
 import { JSON_FILE, PAGE_FILE, STORY_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
 import { foreignPage } from "./page-foreign.ts";

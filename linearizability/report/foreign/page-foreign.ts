@@ -1,8 +1,7 @@
 /** The page for a foreign history, which has no times, servers and faults. */
-import type { BrokenKey, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
+import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import { describeAnswer, describeForeign, describeRequest, nameOf } from "../../checker/foreign/describe.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
-import type { Foreign } from "../../checker/options.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf, window } from "../lanes.ts";
 import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "../page-parts.ts";

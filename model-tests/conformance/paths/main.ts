@@ -3,46 +3,46 @@
  * take.
  */
 import { writeFileSync } from "node:fs";
-import { parseArgs } from "node:util";
-import { runCommand } from "../../../src/cli/command-line.ts";
+import { Argument } from "@commander-js/extra-typings";
+import { commandLine, type OptionsOf, runTool } from "../../../src/cli/command-line.ts";
+import { formatRow } from "../../../src/cli/table.ts";
 import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
-const USAGE = `npm run check:paths -- [options] [CHART…]
+const command = commandLine(
+  "npm run tool -- paths",
+  `Runs the generated paths and shows, for each chart and setting, their number, the pairs of transitions that
+  they cover, and why the others cannot be covered.
 
-Runs the generated paths and shows, for each chart and setting, their number, the pairs of transitions that they cover, and why the
-others cannot be covered.
-
-  --missed      list every pair that was not covered, by reason
-  --json FILE   write how often each transition was taken: {chart: {transition: count}}
-
-Exit code: 0 no difference, 1 a real object behaved differently from its chart.`;
+  Exit code: 0 no difference, 1 a real object behaved differently from its chart.`,
+)
+  .addArgument(
+    new Argument("[charts...]", "only these charts").choices(CHARTS_UNDER_TEST.map(({ machine }) => machine.id)),
+  )
+  .option("--missed", "list every pair that was not covered, by reason")
+  .option("--json <file>", "write how often each transition was taken: {chart: {transition: count}}");
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-function main(): number {
-  const { values, positionals } = parseArgs({
-    options: { missed: { type: "boolean", default: false }, json: { type: "string" } },
-    allowPositionals: true,
-  });
+function main(charts: readonly string[], { missed, json }: OptionsOf<typeof command>): number {
   const fired: Record<string, Record<string, number>> = {};
   let paths = 0;
   let mismatches = 0;
   for (const chart of CHARTS_UNDER_TEST) {
     const { id } = chart.machine;
-    if (positionals.length > 0 && !positionals.includes(id)) continue;
+    if (charts.length > 0 && !charts.includes(id)) continue;
     const taken = new Map<string, number>();
     for (const setting of chart.settings) {
       const covered = cover(chart, [setting]);
       paths += covered.paths;
       mismatches += covered.mismatches.length;
-      say(
-        `${id.padEnd(18)} ${setting.name.padEnd(34)} ${covered.paths} paths, ${covered.steps} steps, ` +
-          `${covered.pairs.size} pairs, ${covered.missed.size} not taken, ${covered.mismatches.length} mismatches`,
-      );
+      const counts =
+        `${covered.paths} paths, ${covered.steps} steps, ` +
+        `${covered.pairs.size} pairs, ${covered.missed.size} not taken, ${covered.mismatches.length} mismatches`;
+      say(formatRow([id, setting.name, counts], [17, 33]));
       for (const mismatch of covered.mismatches) say(mismatch);
-      if (values.missed) tell(covered.missed);
+      if (missed) tell(covered.missed);
       for (const [key, count] of covered.coverage.taken) taken.set(key, (taken.get(key) ?? 0) + count);
     }
     fired[id] = Object.fromEntries(taken);
@@ -51,7 +51,7 @@ function main(): number {
     }
   }
   say(`${paths} paths, ${mismatches} mismatches`);
-  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(fired, null, 1)}\n`);
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify(fired, null, 1)}\n`);
   return mismatches === 0 ? 0 : 1;
 }
 
@@ -64,4 +64,4 @@ function tell(missed: ReadonlyMap<string, string>): void {
   }
 }
 
-await runCommand(USAGE, main);
+await runTool(command, main);

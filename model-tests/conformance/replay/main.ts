@@ -1,20 +1,21 @@
 /** `npm run check:replay`: executes a counterexample step by step on real servers. */
 import { readFileSync } from "node:fs";
-import { filesOnly, runCommand, UsageError } from "../../../src/cli/command-line.ts";
+import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
 import { ReplayError } from "./replay-error.ts";
 import { parseReplayFile, replayFile, replayLines, shows } from "./replay-file.ts";
 
-const USAGE = `npm run check:replay -- FILE…
+const command = commandLine(
+  "npm run tool -- replay",
+  `Repeats the steps of a counterexample on real servers, and reports the first step at which they behave
+  differently. npm run check:model -- NAME --diagrams DIR writes the files.
 
-Repeats the steps of a counterexample on real servers, and reports the first step at which they behave differently.
-npm run check:model -- NAME --diagrams DIR writes the files.
-
-Exit code: 0 the violation does not occur on real servers, 1 it does, 2 wrong usage or a model that cannot be replayed.`;
+  Exit code: 0 the violation does not occur on real servers, 1 it does, 2 wrong usage or a model that cannot be
+  replayed.`,
+).argument("<files...>", "the replay files");
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 async function main(files: readonly string[]): Promise<number> {
-  if (files.length === 0) throw new UsageError("Which FILE?");
   let found = false;
   for (const file of files) {
     const replayed = await replayFile(parseReplayFile(readFileSync(file, "utf8")));
@@ -24,9 +25,9 @@ async function main(files: readonly string[]): Promise<number> {
   return found ? 1 : 0;
 }
 
-await runCommand(USAGE, async (files) => {
+await runTool(command, async (files) => {
   try {
-    return await main(filesOnly(files));
+    return await main(files);
   } catch (error) {
     if (error instanceof ReplayError) throw new UsageError(error.message);
     throw error;

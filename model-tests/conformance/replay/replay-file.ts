@@ -1,5 +1,6 @@
 /** Reads a replay file (written by `npm run check:model -- … --diagrams DIR`) and replays it on real servers. */
 
+import { formatRow } from "../../../src/cli/table.ts";
 import { CHECKS, MUTANTS } from "../../checker/checks.ts";
 import type { Model } from "../../checker/model.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
@@ -66,7 +67,7 @@ export function replayJoined(model: JoinedModel, trace: readonly TraceStep[]): R
 /** One line for each step, and the result. */
 export function replayLines(replayed: Replayed): string[] {
   const lines = replayed.steps.flatMap(({ text, changed, differences }, at) => [
-    `${String(at + 1).padStart(4)}  ${text.padEnd(34)}  ${clipped(changed)}`.trimEnd(),
+    formatRow([String(at + 1), text, clipped(changed)], [4, 34], { right: [0] }),
     ...differences.map((difference) => `      real servers: ${difference}`),
   ]);
   return [...lines, `${replayed.name}: ${verdictOf(replayed)}`];
