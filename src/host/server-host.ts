@@ -23,7 +23,6 @@ import { LineFile } from "./disk/line-file.ts";
 import { replaceTree } from "./disk/replace-tree.ts";
 import { hostFacts } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
-import { collectWhenIdle } from "./idle-collection.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { Sockets } from "./net/sockets.ts";
@@ -197,9 +196,7 @@ class ServerHost {
         this.#audit?.flush();
       },
     });
-    const { view } = this.#server;
-    const endCollections = collectWhenIdle(() => view.clientMemory.now().totalBytes);
-    this.#closers = [closeHttpServices, warnWhileNotServing(view, this.#report), endCollections];
+    this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#report)];
     if (config.kerberos !== null) this.#closers.push(watchKeytab(config.kerberos.keytab, this.#report));
     this.input({ type: "STARTED" });
   }

@@ -18,8 +18,6 @@ export type DiskEffect =
       readonly file: string;
       readonly offset: number;
       readonly length: number;
-      /** The caller uses the result only during the call, so its memory may be reused by the next such read. */
-      readonly transient?: true;
     }
   /**
    * Writes at an offset, creating the file if necessary. With `sync`, data is made durable before the answer, and so is

@@ -1,4 +1,4 @@
-/** Memory aligned to disk blocks, for files that are read or written without the page cache (O_DIRECT). */
+/** Memory aligned to disk blocks, for files that are written without the page cache (O_DIRECT). */
 
 /** A multiple of every disk's block size, used as the alignment of memory. */
 export const BLOCK_BYTES = 4096;

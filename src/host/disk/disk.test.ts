@@ -1,10 +1,9 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import type { DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { diskDirs, NodeDisk } from "./disk.ts";
-import { PassingReader } from "./uncached-reader.ts";
 
 let root: string;
 let disk: NodeDisk;
@@ -65,32 +64,19 @@ test("`list` creates the directory, and returns regular files with their sizes",
   ]);
 });
 
-test("reads without the page cache return the right bytes at any offset up to the end of the file", async () => {
+test("reads return the right bytes at any offset up to the end of the file", async () => {
   await perform(list("log"));
   const content = Array.from({ length: 5000 }, (_, i) => `${i},`).join("");
   await perform(write("f", 0, content));
   const [from, window] = [77, 8192];
   const seen: Buffer[] = [];
   for (let at = from; ; at += window) {
-    const [answer] = await perform({ ...read("f", at, window), transient: true });
+    const [answer] = await perform(read("f", at, window));
     const bytes = answer?.type === "DISK_DONE" ? answer.bytes : undefined;
-    // Copied, because the next read may reuse the memory.
-    seen.push(Buffer.from(bytes as Buffer));
+    seen.push(bytes as Buffer);
     if ((bytes as Buffer).length < window) break;
   }
   expect(Buffer.concat(seen).toString()).toBe(content.slice(from));
-});
-
-test("a file that cannot be read without the page cache is read in the normal way", async () => {
-  await perform(list("log"));
-  await perform(write("f", 0, "abcdef"));
-  vi.spyOn(PassingReader.prototype, "read").mockResolvedValueOnce(null);
-  const [answer] = await perform({ ...read("f", 1, 3), transient: true });
-  expect(answer?.type === "DISK_DONE" && answer.bytes?.toString()).toBe("bcd");
-  const reader = await PassingReader.open(join(root, "logs", "version-2", "f"));
-  await reader?.close();
-  // Errors here are not reported as disk failures yet.
-  expect((await reader?.read(0, 3)) ?? null).toBeNull();
 });
 
 test("effects on one file are performed in order", async () => {

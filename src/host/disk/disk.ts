@@ -7,7 +7,6 @@ import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from "nod
 import { join } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
-import { MAX_READ_BYTES, PassingReader } from "./uncached-reader.ts";
 
 export type DiskDirs = Readonly<Record<DiskArea, string>>;
 
@@ -34,8 +33,6 @@ interface OpenFile {
   readonly writable: boolean;
   /** null until the file is synced for the second time. */
   appender: LogAppender | null;
-  /** undefined until it is needed; null if this file cannot be read in this way. */
-  transient: PassingReader | null | undefined;
   /** Whether all writes so far were synced. */
   synced: boolean;
   /** Offset from which the file contains only zeros; infinity if unknown. */
@@ -175,14 +172,8 @@ export class NodeDisk {
     }
   }
 
-  async #read(path: string, { offset, length, transient }: EffectOf<"disk.read">): Promise<Answer> {
-    const file = await this.#open(path, false);
-    if (transient === true && length <= MAX_READ_BYTES) {
-      if (file.transient === undefined) file.transient = await PassingReader.open(path);
-      const bytes = (await file.transient?.read(offset, length)) ?? null;
-      if (bytes !== null) return this.#readSoFar(path, bytes, length);
-    }
-    const { handle } = file;
+  async #read(path: string, { offset, length }: EffectOf<"disk.read">): Promise<Answer> {
+    const { handle } = await this.#open(path, false);
     const bytes = Buffer.allocUnsafeSlow(length);
     let used = 0;
     while (used < length) {
@@ -190,14 +181,10 @@ export class NodeDisk {
       if (bytesRead === 0) break;
       used += bytesRead;
     }
-    return this.#readSoFar(path, bytes.subarray(0, used), length);
-  }
-
-  async #readSoFar(path: string, bytes: Buffer, wanted: number): Promise<Answer> {
     // At the end of the file it is closed, because the reader has read everything and the name may soon refer to
     // another file.
-    if (bytes.length < wanted && this.#files.get(path)?.writable === false) await this.#closeFile(path);
-    return { bytes };
+    if (used < length && this.#files.get(path)?.writable === false) await this.#closeFile(path);
+    return { bytes: bytes.subarray(0, used) };
   }
 
   async #write(path: string, { offset, bytes, size, sync, area }: EffectOf<"disk.write">): Promise<Answer> {
@@ -260,7 +247,6 @@ export class NodeDisk {
     if (file === undefined) return;
     this.#files.delete(path);
     await file.appender?.close();
-    await file.transient?.close();
     await file.handle.close();
   }
 
@@ -294,7 +280,7 @@ async function listFiles(dir: string): Promise<{ name: string; size: number }[]>
 }
 
 function openFile(handle: FileHandle, writable: boolean, end: number): OpenFile {
-  return { handle, writable, appender: null, transient: undefined, synced: false, end, size: 0 };
+  return { handle, writable, appender: null, synced: false, end, size: 0 };
 }
 
 function sizeOf(bytes: readonly Buffer[]): number {

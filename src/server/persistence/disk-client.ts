@@ -107,21 +107,17 @@ export class DiskClient {
     this.#effects().push({ type: "disk.list", id, area });
   }
 
-  /**
-   * Returns fewer bytes than `length` only at the end of the file. With `transient`, the bytes are valid only until the
-   * next such read.
-   */
+  /** Returns fewer bytes than `length` only at the end of the file. */
   read(
     area: DiskArea,
     file: string,
     offset: number,
     length: number,
     done: (failure: StorageFailure | null, bytes: Buffer) => void,
-    transient = false,
   ): void {
     assert(offset >= 0 && length > 0, "A read names bytes.");
     const id = this.#wait("read", area, file, offset, (failure, { bytes = EMPTY }) => done(failure, bytes));
-    this.#effects().push({ type: "disk.read", id, area, file, offset, length, ...(transient && { transient }) });
+    this.#effects().push({ type: "disk.read", id, area, file, offset, length });
   }
 
   /** `bytes` must not change until `done` is called. */

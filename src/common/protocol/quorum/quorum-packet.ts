@@ -8,7 +8,6 @@ import { ChunkQueue } from "../jute/chunk-queue.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 import { IdListMemo, intAt, NO_IDS } from "./id-list-memo.ts";
-import { TextMemo } from "./text-memo.ts";
 
 /** Leader.java's packet types; L leader, F follower, O observer. */
 export const PacketType = {
@@ -139,8 +138,6 @@ function writeIds(writer: JuteWriter, authinfo: readonly Id[] | null): void {
   }
 }
 
-/** The ids in a longer list are hardly ever repeated. */
-const RECURRING_IDS = 32;
 /** More ids than any client has. A larger count is invalid, and the decoder must not wait for so many. */
 const MAX_IDS = 2 ** 16;
 /**
@@ -174,7 +171,6 @@ export class QuorumPacketDecoder {
   #idBytes = 0;
   #scheme: string | null = null;
   /** Most requests of a learner carry the ids of the same few clients. */
-  readonly #texts = new TextMemo();
   readonly #idLists = new IdListMemo();
   #refused: JuteError | null = null;
   /**
@@ -274,9 +270,7 @@ export class QuorumPacketDecoder {
         case "text": {
           const queue = this.#queue;
           if (!queue.take(Math.max(this.#wanted, 0))) return null;
-          const { bytes, start, end } = queue;
-          const recurs = this.#scheme === null || this.#idsLeft < RECURRING_IDS;
-          this.#addText(recurs ? this.#texts.text(bytes, start, end) : bytes.toString("utf8", start, end));
+          this.#addText(queue.bytes.toString("utf8", queue.start, queue.end));
           if (this.#idsLeft === 0) return this.#finish();
           this.#stage = "length";
           break;

@@ -8,8 +8,8 @@ import { lengthWithoutZeros, RECORD_HEAD_BYTES, RECORD_OVERHEAD_BYTES } from "./
  * Limit for a torn write: no write is longer than a group of records, or a single record that is longer than a group.
  */
 const LONGEST_GROUP_BYTES = 16 * 2 ** 20;
-/** Bytes per read. There can be 64 MB of padding; each read may reuse the memory of the one before. */
-const WINDOW_BYTES = 2 ** 20 - 4096;
+/** Bytes per read. There can be 64 MB of padding. */
+const WINDOW_BYTES = 2 ** 20;
 
 /**
  * `tail`: the bytes from `offset` to the last one that is not zero; null if there are more than one torn write can
@@ -33,7 +33,7 @@ export function readTail(disk: DiskClient, file: LogFile, offset: number, done: 
       else if (end === offset) done(null, NOTHING);
       else disk.read("log", file.name, offset, end - offset, done);
     };
-    disk.read("log", file.name, from, WINDOW_BYTES, looked, true);
+    disk.read("log", file.name, from, WINDOW_BYTES, looked);
   };
   look(offset);
 }
