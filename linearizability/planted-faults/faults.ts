@@ -136,11 +136,11 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: "submitted-twice",
     about: "Requests that wait for a reply when the leader dies are sent to the next leader twice.",
     file: "src/server/requests/requests.js",
-    before: `            if (request.submitted && !request.completed)
-                this.#forward(connection, request, request.bytes, request.start, request.end);`,
-    after: `            if (request.submitted && !request.completed) {
-                this.#forward(connection, request, request.bytes, request.start, request.end);
-                if (request.isWrite) this.#forward(connection, request, request.bytes, request.start, request.end);
+    before: `if (request.submitted && !request.completed)
+                this.#forward(connection, request);`,
+    after: `if (request.submitted && !request.completed) {
+                this.#forward(connection, request);
+                if (request.op !== OpCode.sync) this.#forward(connection, request);
             }`,
     workloads: ["pipeline", "register", "set", "queue"],
     // The other servers keep running, with requests that wait for the next leader.

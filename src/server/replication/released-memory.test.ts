@@ -42,11 +42,7 @@ test("a learner keeps no committed proposal", async () => {
 
 test("an answered request does not refer to later ones", () => {
   const queue = new RequestQueue();
-  const nothing = Buffer.alloc(0);
-  const requests = Array.from(
-    { length: COUNT },
-    (_, xid) => new PendingRequest(xid, OpCode.setData, 0, nothing, 0, 0, 0),
-  );
+  const requests = Array.from({ length: COUNT }, (_, xid) => new PendingRequest(xid, OpCode.setData, 0));
   for (const request of requests) queue.push(request);
   queue.shift();
   expect(requests[0]?.next).toBeNull();

@@ -18,7 +18,6 @@ import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
 import { Requests } from "./requests.ts";
 import { BYTES_BETWEEN_LOOKS, ClientMemory } from "./scheduler/client-memory.ts";
-import { WORK_OF_EVENT } from "./scheduler/cost.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { LocalSessions } from "./write/local-sessions.ts";
@@ -79,8 +78,6 @@ export class ClientService {
    * leader has done so.
    */
   #holdsOutput = false;
-  /** Number of watch events up to the last txn. */
-  #eventsBefore = 0;
 
   constructor(options: ClientServiceOptions) {
     const { config, counters, database, report } = options;
@@ -160,7 +157,7 @@ export class ClientService {
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
       this.#touch(connection);
-      this.#requests.take(connection);
+      this.#requests.scheduler.read(connection);
     }
     connection.decoder.keep();
     this.#connections.handOver(effects);
@@ -196,8 +193,9 @@ export class ClientService {
     if (nowMs > this.#sessionsWaitMs) this.#dropAll();
     else if (nowMs > this.#newcomersWaitMs) this.#dropNewcomers();
     const hasSlices = this.#openings.words.endTurn(nowMs, effects);
+    this.#requests.nowMs = this.#options.environment.monotonicMs();
     // Nothing else may cause another turn: a client with many requests is not read, and waits for its answers.
-    const again = this.#requests.endTurn(this.#heard) || hasSlices;
+    const again = this.#requests.scheduler.endTurn(this.#heard) || hasSlices;
     // No output may be sent to a client after an event for it was left out.
     this.#notifications.endTurn(this.#overflowed);
     if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
@@ -308,9 +306,7 @@ export class ClientService {
     if (this.#upstream === null) this.#holdsOutput = true;
     if (isSessionMove(txn)) return this.#openings.moved(txn.sessionId, txn.zxid);
     const connection = this.#connections.bySession.get(txn.sessionId);
-    const { watchesFired } = this.#options.counters;
-    if (connection !== undefined) connection.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
-    this.#eventsBefore = watchesFired;
+    this.#requests.scheduler.applied(connection);
     if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) this.#locals?.applied(txn.sessionId);
     if (txn.type === OpCode.createSession) return this.#sessionCreated(connection);
     // A request of an ended connection, which this leader had already received, may have the xid of a new one.
@@ -424,7 +420,7 @@ export class ClientService {
     if (connection.heardMs > connection.leaseFromMs || this.#holds(connection)) this.#heard(connection);
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    this.#requests.take(connection);
+    this.#requests.scheduler.read(connection);
   }
 
   /** The session was closed by its client, whose answer has been written, or has expired. */

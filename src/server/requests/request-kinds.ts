@@ -72,28 +72,3 @@ export function isThrottlable(op: number): boolean {
   const waits = kind === RequestKind.read || kind === RequestKind.write || kind === RequestKind.sync;
   return waits && op !== OpCode.ping && op !== OpCode.closeSession;
 }
-
-const MAY_BE_COSTLY = new Uint8Array(128);
-for (const op of [
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.getACL,
-  OpCode.getEphemerals,
-  OpCode.getAllChildrenNumber,
-  OpCode.multiRead,
-  OpCode.setWatches,
-  OpCode.setWatches2,
-  OpCode.multi,
-  OpCode.setACL,
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-]) {
-  MAY_BE_COSTLY[op] = 1;
-}
-
-/** A single one of these may take milliseconds. */
-export function mayBeCostly(op: number): boolean {
-  return MAY_BE_COSTLY[op] === 1;
-}

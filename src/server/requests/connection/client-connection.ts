@@ -11,6 +11,10 @@ import { connectionTable, isPaused } from "./connection-table.ts";
 import { type Outbox, SLAB_BYTES } from "./outbox.ts";
 import { type PendingRequest, RequestQueue } from "./request-queue.ts";
 
+/** Number of unsent bytes above which a connection is paused. */
+export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
+/** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
+export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
 /** Number of unsent bytes from which the socket is asked for a notification when they have been sent. */
 const DRAIN_ASKED_BYTES = 65_536;
 /** Memory of a write that waits in the process, in addition to its bytes. */
@@ -66,7 +70,7 @@ export class ClientConnection {
   /** The SASL login in progress, or its end; null if none was started. */
   login: AuthExchange | null = null;
   /** A request that was read but must not be executed yet. */
-  stash: PendingRequest | null = null;
+  deferred: PendingRequest | null = null;
   /** Monotonic time in ms since which its received requests wait, because it is held back; infinity if none does. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
   /** Work for the watch events that its last write caused here. Its next writes will probably cause as many. */
@@ -76,7 +80,7 @@ export class ClientConnection {
   /** Work done for this connection (cost.ts) in the turn with the given number. */
   work = 0;
   turn = 0;
-  /** Its reads count so many times: more than once if it must leave room for another client (cost.ts). */
+  /** Its reads count so many times: more than once if it must yield to an interactive client (scheduler.ts). */
   weight = 1;
   /**
    * Whether its frames are being processed at present, so that processing need not be started again when reading is
@@ -161,6 +165,21 @@ export class ClientConnection {
   /** Unsent bytes, plus the memory that waiting requests use or will use for their answers. */
   get owed(): number {
     return this.unsent + this.queue.charge;
+  }
+
+  /** Whether the client has too much unread output. One long answer does not count, because it takes a while to read. */
+  get overflows(): boolean {
+    return this.unsent - this.longAnswerBytes > OVERFLOW_BYTES;
+  }
+
+  /** A read was answered with so many bytes. */
+  answeredWith(bytes: number): void {
+    if (bytes > HIGH_WATER_BYTES) this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
+  }
+
+  /** All complete requests have been read. Unless one has begun, later ones did not come with the ConnectRequest. */
+  inputExhausted(): void {
+    this.mayBeAbandoned &&= this.decoder.pending > 0 || this.decoder.awaited > 0;
   }
 
   /** Passes everything written to the socket. */

@@ -175,10 +175,10 @@ export class Connections {
   /** Ends all connections without unanswered requests, and stops reading from the others. */
   endAnswered(): void {
     for (const connection of this.all.values()) {
-      const { state, queue, stash, socket } = connection;
+      const { state, queue, deferred, socket } = connection;
       if (isClosed[state] || isDraining[state]) continue;
       if (!isServed[state]) this.step(connection, "ROLE_ENDED");
-      else if (queue.length === 0 && stash === null) this.end(connection);
+      else if (queue.length === 0 && deferred === null) this.end(connection);
       else this.#effects.push({ type: "socket.pause", socket });
     }
   }

@@ -8,7 +8,6 @@ import { shorten } from "../../../common/shorten.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { AuthStep } from "../../auth/auth-exchange.ts";
 import type { Authentication } from "../../auth/authentication.ts";
-import { WORK_OF_LOGIN, WORK_OF_SASL_TOKEN } from "../scheduler/cost.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsIdentity } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
@@ -65,7 +64,6 @@ export class Logins {
   #auth(connection: ClientConnection, xid: number, reader: JuteReader): void {
     const { scheme, auth } = AuthPacket.read(reader);
     const { authentication, maxIdentities } = this.#options;
-    connection.work += (auth?.length ?? 0) >>> 7;
     const ids = authentication.prove(scheme, auth ?? NOTHING, connection.remote);
     if (ids === "elsewhere")
       return this.#options.connections.drop(
@@ -86,7 +84,6 @@ export class Logins {
   /** Handles opcode 102. */
   #sasl(connection: ClientConnection, xid: number, reader: JuteReader): void {
     const { authentication } = this.#options;
-    connection.work += WORK_OF_SASL_TOKEN;
     const token = reader.buffer() ?? NOTHING;
     const login = connection.login ?? authentication.startSasl(token);
     const isPossible = typeof login !== "string";
@@ -115,7 +112,6 @@ export class Logins {
 
   #add(connection: ClientConnection, ids: readonly Id[]): void {
     const known = connection.authInfo;
-    connection.work += WORK_OF_LOGIN + (known.length >>> 5);
     const added = without(known, ids);
     if (added.length > 0) connection.authInfo = [...known, ...added];
     connection.identityBytes += bytesOf(added);

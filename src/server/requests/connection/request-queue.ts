@@ -1,7 +1,6 @@
 import type { Id } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { COSTLY_WORK } from "../scheduler/cost.ts";
 
 const SLAB_BYTES = 65_536;
 /** Up to this length, a loop is faster than a native call. */
@@ -12,45 +11,29 @@ const SHORT_BYTES = 64;
  * copying.
  */
 export class KeptBytes {
-  /** Location of the last copy. */
-  bytes: Buffer = Buffer.alloc(0);
-  start = 0;
-  end = 0;
+  #slab: Buffer = NOTHING;
+  #used = 0;
 
-  keep(bytes: Buffer, start: number, end: number): void {
+  /** Gives the request a copy of its record, because the received chunk is valid only during the call. */
+  keep(request: PendingRequest): PendingRequest {
+    const { bytes, start, end } = request;
     const size = end - start;
-    const at = this.#room(size);
-    if (size > SHORT_BYTES) bytes.copy(this.bytes, at, start, end);
-    else for (let i = 0; i < size; i++) this.bytes[at + i] = bytes[start + i] as number;
-    this.start = at;
-    this.end = at + size;
-  }
-
-  /**
-   * Creates a waiting request with a copy of its record `bytes[start, end)`, because the received chunk is valid only
-   * during the call.
-   */
-  request(
-    xid: number,
-    op: number,
-    receivedMs: number,
-    bytes: Buffer,
-    start: number,
-    end: number,
-    charge: number,
-    work = 0,
-  ): PendingRequest {
-    this.keep(bytes, start, end);
-    return new PendingRequest(xid, op, receivedMs, this.bytes, this.start, this.end, charge, work);
-  }
-
-  #room(size: number): number {
-    if (this.bytes.length - this.end >= size) return this.end;
-    this.bytes = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, size));
-    return 0;
+    if (this.#slab.length - this.#used < size) {
+      this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, size));
+      this.#used = 0;
+    }
+    const at = this.#used;
+    if (size > SHORT_BYTES) bytes.copy(this.#slab, at, start, end);
+    else for (let i = 0; i < size; i++) this.#slab[at + i] = bytes[start + i] as number;
+    this.#used += size;
+    request.bytes = this.#slab;
+    request.start = at;
+    request.end = at + size;
+    return request;
   }
 }
 
+const NOTHING = Buffer.alloc(0);
 const NOBODY: readonly Id[] = [];
 
 /** A request that could not be answered at once. */
@@ -60,13 +43,13 @@ export class PendingRequest {
   readonly op: number;
   readonly receivedMs: number;
   /** Its record is `bytes[start, end)`. A standalone server keeps no copy of writes. */
-  readonly bytes: Buffer;
-  readonly start: number;
-  readonly end: number;
+  bytes: Buffer;
+  start: number;
+  end: number;
   /** Bytes that this request uses or will add to the output; they count for its connection until the answer. */
-  readonly charge: number;
+  charge: number;
   /** Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for all others. */
-  readonly work: number;
+  work = 0;
   /** Whether it is a write or a sync, which the ensemble answers. */
   submitted = false;
   /** Whether it was sent to a leader. It is a write then, or a sync. */
@@ -79,24 +62,21 @@ export class PendingRequest {
   completed = false;
   next: PendingRequest | null = null;
 
-  constructor(
-    xid: number,
-    op: number,
-    receivedMs: number,
-    bytes: Buffer,
-    start: number,
-    end: number,
-    charge: number,
-    work = 0,
-  ) {
+  constructor(xid: number, op: number, receivedMs: number, bytes: Buffer = NOTHING, start = 0, end = 0) {
     this.xid = xid;
     this.op = op;
     this.receivedMs = receivedMs;
     this.bytes = bytes;
     this.start = start;
     this.end = end;
-    this.charge = charge;
-    this.work = work;
+    this.charge = end - start;
+  }
+
+  /** Lets go of the received chunk, if the record is not needed again. */
+  dropRecord(): void {
+    this.bytes = NOTHING;
+    this.start = 0;
+    this.end = 0;
   }
 }
 
@@ -105,11 +85,6 @@ export class PendingRequest {
  */
 export function isRunnable(request: PendingRequest | null): boolean {
   return request !== null && (!request.submitted || request.completed);
-}
-
-/** Whether the request by itself takes a large part of a turn. */
-export function isCostly(request: PendingRequest | null): boolean {
-  return request !== null && request.work >= COSTLY_WORK;
 }
 
 /**

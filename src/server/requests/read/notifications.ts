@@ -7,7 +7,6 @@ import { checkAcl } from "../../tree/acl/acl.ts";
 import type { Database } from "../../tree/database.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { writeWatchEvent } from "../connection/reply.ts";
-import { overflows } from "../scheduler/request-limits.ts";
 import type { ServingConfig } from "../serving-config.ts";
 
 /** Events for changes that a client missed have no single txn as their cause. */
@@ -89,9 +88,9 @@ export class Notifications {
 
   #send(watcher: ClientConnection, event: Buffer): void {
     const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES;
-    if (overflows(watcher) || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
+    if (watcher.overflows || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
       // The connection is closed later, because a txn is being applied.
-      this.overflowed.set(watcher, overflows(watcher) ? "it does not read its watch events" : TOO_MANY_EVENTS);
+      this.overflowed.set(watcher, watcher.overflows ? "it does not read its watch events" : TOO_MANY_EVENTS);
       return this.#silence(watcher);
     }
     const { length } = event;

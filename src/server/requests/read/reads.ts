@@ -15,9 +15,8 @@ import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/w
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
-import { workOfRead } from "../scheduler/cost.ts";
 import type { ServingConfig } from "../serving-config.ts";
-import { answerBytes, findMultiRead, MAX_MULTI_READ_BYTES } from "./answer-size.ts";
+import { findMultiRead, MAX_MULTI_READ_BYTES } from "./answer-size.ts";
 import { endWithLongList } from "./long-list.ts";
 
 const OPEN_ACL_KEY = -1;
@@ -120,11 +119,6 @@ export class Reads {
   /** Whether a long setWatches is in progress. */
   hasRest(connection: ClientConnection): boolean {
     return this.#settling.has(connection);
-  }
-
-  /** Estimates how long the answer takes; see cost.ts. */
-  workOf(op: number, bytes: Buffer, at: number, end: number): number {
-    return workOfRead(op, end - at, answerBytes(this.#database.tree, op, bytes, at, end), this.#database);
   }
 
   /**

@@ -27,8 +27,8 @@ export class ClientMemory {
   }
 
   of(connection: ClientConnection): number {
-    const { unsent, decoder, queue, stash, identityBytes } = connection;
-    const requests = decoder.pending + bytesOf(queue.head) + bytesOf(stash);
+    const { unsent, decoder, queue, deferred, identityBytes } = connection;
+    const requests = decoder.pending + bytesOf(queue.head) + bytesOf(deferred);
     return unsent + requests + identityBytes + this.#options.watchBytes(connection);
   }
 

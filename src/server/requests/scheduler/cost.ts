@@ -7,15 +7,9 @@
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { STATS_NAME } from "../../tree/quota.ts";
-import { mayBeCostly } from "../request-kinds.ts";
 
 /** Maximum work for one connection per turn of the event loop. The rest continues in later turns, in order. */
 export const WORK_OF_TURN = 1000;
-/**
- * Reads count so many times while another client waits for single answers, so that it waits for shorter portions of
- * them. These cost more in total.
- */
-const READS_BESIDE_OTHERS = 10;
 /** Maximum work per turn for all paused connections together, which limits the delay for others. */
 export const WORK_OF_PAUSED = 8000;
 /**
@@ -30,96 +24,45 @@ export const WORK_OF_WRITE = 1;
 export const MOST_WAITING_BESIDE_OTHERS = 64;
 /** For each watch event that a write causes. */
 export const WORK_OF_EVENT = 0.25;
-/** Credentials are hashed, which takes longer than a read. */
-export const WORK_OF_LOGIN = 10;
-/** For each token of a SASL login, whether it is right or wrong. */
-export const WORK_OF_SASL_TOKEN = 100;
 /** Writes with shorter records have no additional cost. */
 const LONG_RECORD_BYTES = 1024;
 
 /** Requests that take at least this long are costly. */
 export const COSTLY_WORK = 500;
 
-/** Requests that take less than this count only for their connection, not for the turn. */
-const NOTABLE_WORK = 50;
-
-/** The work done for a client in the turn with this number. */
-interface Served {
-  turn: number;
-  work: number;
-  /** Its reads count so many times: more than once if it must leave room for another client. */
-  weight: number;
-  readonly queue: { readonly length: number };
+/** Whether the request by itself takes a large part of a turn. */
+export function isCostly(request: { readonly work: number } | null): boolean {
+  return request !== null && request.work >= COSTLY_WORK;
 }
 
-/** A client that caused less work than this in a turn, but not only pings, waits for single answers. */
-const SINGLE_ANSWERS = 30;
-/** The others leave room for its next request for so long. */
-const ROOM_MS = 1000;
+const MAY_BE_COSTLY = new Uint8Array(128);
+for (const op of [
+  OpCode.getChildren,
+  OpCode.getChildren2,
+  OpCode.getACL,
+  OpCode.getEphemerals,
+  OpCode.getAllChildrenNumber,
+  OpCode.multiRead,
+  OpCode.setWatches,
+  OpCode.setWatches2,
+  OpCode.multi,
+  OpCode.setACL,
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTTL,
+]) {
+  MAY_BE_COSTLY[op] = 1;
+}
 
-/** Time taken by the costly requests of one turn of the event loop. */
-export class Turn {
-  number = 1;
-  /** The last client that waited for a single answer, and until when the others leave room for its next request. */
-  #waiting: Served | null = null;
-  #roomUntilMs = 0;
-  costly = 0;
-  /** A costly request had to wait, so later ones must wait too. */
-  someWait = false;
-  /**
-   * Costly writes that are not applied yet. There is only one at a time, because txns that are committed together are
-   * also applied together.
-   */
-  writesUnderWay = 0;
+/** A single one of these may take milliseconds. */
+export function mayBeCostly(op: number): boolean {
+  return MAY_BE_COSTLY[op] === 1;
+}
 
-  /** The client's first requests of this turn are taken. */
-  serves(client: Served, nowMs: number): void {
-    if (client.work > 0 && client.work < SINGLE_ANSWERS && client.queue.length === 0) {
-      this.#waiting = client;
-      this.#roomUntilMs = nowMs + ROOM_MS;
-    }
-    client.turn = this.number;
-    client.work = 0;
-    client.weight = client !== this.#waiting && nowMs < this.#roomUntilMs ? READS_BESIDE_OTHERS : 1;
-  }
-
-  get isFull(): boolean {
-    return this.costly > WORK_OF_PAUSED;
-  }
-
-  /** Whether another costly request may be executed now. */
-  admits(writes: boolean): boolean {
-    return !this.isFull && !(writes && this.writesUnderWay > 0);
-  }
-
-  /** Registers a costly request. Returns false if it must wait for a later turn. */
-  takes(work: number, writes: boolean): boolean {
-    if (this.someWait || !this.admits(writes)) {
-      this.someWait = true;
-      return false;
-    }
-    this.costly += work;
-    return true;
-  }
-
-  /** Adds the work of an executed read. If this turn is full then, its client must wait for a later one. */
-  answered(client: Served, op: number, work: number): void {
-    client.work += client.weight * work;
-    const wasCounted = work >= COSTLY_WORK && mayBeCostly(op);
-    if (work < NOTABLE_WORK || wasCounted) return;
-    this.costly += work;
-    if (this.isFull) client.work += WORK_OF_TURN;
-  }
-
-  /** A costly write was applied. The next one is prepared in a later turn, so that others need not wait for both. */
-  fill(): void {
-    this.costly = Math.max(this.costly, WORK_OF_PAUSED + 1);
-  }
-
-  end(): void {
-    this.number++;
-    this.costly = 0;
-  }
+/** Credentials are hashed and compared with the client's other identities. A SASL token counts whether it is right or not. */
+export function workOfLogin(op: number, record: number, identities: number): number {
+  return op === OpCode.sasl ? 100 : 10 + (record >>> 7) + (identities >>> 5);
 }
 
 /** Sizes of the tree, for requests that iterate over all of it to find a short answer. */

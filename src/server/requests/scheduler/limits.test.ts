@@ -3,7 +3,7 @@ import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
 import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "./request-limits.ts";
+import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "../connection/client-connection.ts";
 
 const KB = 1024;
 

@@ -1,18 +1,10 @@
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { LimitSettings } from "../../config/keys/limit-keys.ts";
-import type { ClientConnection } from "../connection/client-connection.ts";
+import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { MOST_WAITING_BESIDE_OTHERS, WORK_OF_TURN } from "./cost.ts";
 
-/** Number of unsent bytes above which a connection is not read, and below which reading continues. */
-export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
+/** Number of unsent bytes below which a paused connection is resumed. */
 const LOW_WATER_BYTES = HIGH_WATER_BYTES / 2;
-/** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
-export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
-
-/** Whether the client has too much unread output. One long answer does not count, because it takes a while to read. */
-export function overflows(connection: ClientConnection): boolean {
-  return connection.unsent - connection.longAnswerBytes > OVERFLOW_BYTES;
-}
 
 /** Limits for concurrent requests. A connection that exceeds them is not read until it is below them again. */
 export class RequestLimits {
@@ -48,8 +40,8 @@ export class RequestLimits {
 
   /** Whether a paused connection may be read again. */
   allows(connection: ClientConnection): boolean {
-    if (connection.owed > LOW_WATER_BYTES || (connection.stash !== null && connection.queue.syncs > 0)) return false;
-    if (connection.queue.work > WORK_OF_TURN / 2 || (this.full && connection.stash === null)) return false;
+    if (connection.owed > LOW_WATER_BYTES) return false;
+    if (connection.queue.work > WORK_OF_TURN / 2 || (this.full && connection.deferred === null)) return false;
     if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.weight > 1) return false;
     return this.#counters.outstanding <= this.#settings.globalOutstandingLimit || connection.queue.length === 0;
   }
