@@ -16,7 +16,7 @@ import {
   type ZooKeeper,
   ZooKeeperError,
 } from "../../src/client/index.ts";
-import { systemWorld } from "../../src/client/system-world.ts";
+import { systemWorld } from "../../src/client/system/system-world.ts";
 import type { Reporter } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
 import type { Arguments, Connection, Line, Operation, Result, WatchEvent, Where } from "../history/format.ts";

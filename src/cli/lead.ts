@@ -1,7 +1,7 @@
 /** `zoetrope lead SERVER`: makes this server the leader of its running ensemble. */
 
 import { parseArgs } from "node:util";
-import { escapeControls } from "../common/escape-controls.ts";
+import { escapeControls } from "../common/untrusted-text.ts";
 
 const HELP = `Usage: zoetrope lead [OPTIONS] SERVER
 

@@ -9,7 +9,7 @@ import type { ClientIoEffect, ClientWorld } from "./io.ts";
 import type { ClientObserver } from "./observer.ts";
 import { digestLogin, type SaslCredentials } from "./system/digest-login.ts";
 import type { TlsOptions } from "./system/socket.ts";
-import { worldWith } from "./system-world.ts";
+import { worldWith } from "./system/system-world.ts";
 import { worldOf } from "./world-registry.ts";
 import { ZooKeeper } from "./zookeeper.ts";
 

@@ -26,8 +26,8 @@ import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { Sockets } from "./net/sockets.ts";
-import { transportsFor } from "./net/transports.ts";
 import type { RunningServer } from "./running-server.ts";
+import { transportsFor } from "./transports.ts";
 
 /**
  * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would fill V8's young

@@ -14,8 +14,8 @@ import { connect as connectClient } from "../../src/client/index.ts";
 import type { ListenPort } from "../../src/common/io/inputs-and-effects.ts";
 import { readClientConfiguration } from "../../src/host/config/client-configuration.ts";
 import { HttpService } from "../../src/host/http/http-service.ts";
-import { transportsFor } from "../../src/host/net/transports.ts";
 import { LiveContext } from "../../src/host/tls/live-context.ts";
+import { transportsFor } from "../../src/host/transports.ts";
 import { parseConfig } from "../../src/server/config/config.ts";
 import { repeatable } from "../../src/testing/host/cryptography.ts";
 

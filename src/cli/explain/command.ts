@@ -3,12 +3,12 @@
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import { escapeControls } from "../../common/escape-controls.ts";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { type Life, LifeReader } from "../../common/incidents/lives.ts";
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { leaderlessOf } from "./leaderless.ts";
 import { joinLogs, LogReader } from "./log-reader.ts";

@@ -5,7 +5,7 @@
 
 import { parseArgs } from "node:util";
 import { BadArguments } from "../../client/errors.ts";
-import { escapeLines } from "../../common/escape-controls.ts";
+import { escapeLines } from "../../common/untrusted-text.ts";
 import { checkFiles, type FilesCheck } from "./check-files.ts";
 import { nameOf, planFor } from "./plan.ts";
 import { type Member, type Software, survey } from "./survey.ts";

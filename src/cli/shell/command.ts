@@ -2,10 +2,10 @@
 
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { CliError } from "../../client/shell/cli-error.ts";
+import { CliError } from "../../client/shell/command.ts";
 import { errorText } from "../../client/shell/output-format.ts";
 import { Shell } from "../../client/shell/shell.ts";
-import { escapeLines } from "../../common/escape-controls.ts";
+import { escapeLines } from "../../common/untrusted-text.ts";
 import { type ClientProtection, readClientConfiguration } from "../../host/config/client-configuration.ts";
 import { systemProperties } from "../../server/config/properties.ts";
 import { complete } from "./completion.ts";

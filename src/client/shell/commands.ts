@@ -2,7 +2,7 @@
 
 import { FULL_VERSION } from "../../common/version.ts";
 import { type Acl, type CreateOptions, ErrorCode, errorFor, type Watcher, type ZooKeeper } from "../index.ts";
-import { CliError } from "./cli-error.ts";
+import { CliError } from "./command.ts";
 import { type Arguments, parseInteger } from "./line-syntax.ts";
 import { aclText, listText, parseAcl, statText } from "./output-format.ts";
 import { delquota, listquota, setquota } from "./quota-commands.ts";

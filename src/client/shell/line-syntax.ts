@@ -1,5 +1,5 @@
 /** Splits a command line into words and options as zkCli does. */
-import { CliError } from "./cli-error.ts";
+import { CliError } from "./command.ts";
 
 /** Quoted words keep their spaces (ZooKeeperMain.MyCommandOptions.parseCommand). */
 export function splitLine(line: string): string[] {

@@ -1,7 +1,7 @@
 /** Formats the shell's output like zkCli (org.apache.zookeeper.cli). */
 
 import { formatSessionId, formatZxid } from "../../../spec/vocabulary.ts";
-import { escapeControls } from "../../common/escape-controls.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import { type Acl, BadArguments, ErrorCode, Perms, type Stat, type WatchedEvent, ZooKeeperError } from "../index.ts";
 
 /** The output of StatPrinter. */

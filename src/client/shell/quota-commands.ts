@@ -1,6 +1,6 @@
 /** setquota, listquota and delquota, as in zkCli (SetQuotaCommand, ListQuotaCommand, DelQuotaCommand). */
 import { NodeExists, NoNode, type ZooKeeper } from "../index.ts";
-import { CliError } from "./cli-error.ts";
+import { CliError } from "./command.ts";
 import type { Command } from "./commands.ts";
 import { childPath } from "./subtree.ts";
 

@@ -1,7 +1,7 @@
 /** config and reconfig: the ensemble's server list (GetConfigCommand, ReconfigCommand). */
 import { readFileSync } from "node:fs";
 import { BadArguments, type ReconfigOptions } from "../index.ts";
-import { CliError } from "./cli-error.ts";
+import { CliError } from "./command.ts";
 import type { Command } from "./commands.ts";
 import type { Arguments } from "./line-syntax.ts";
 import { statText } from "./output-format.ts";

@@ -1,6 +1,6 @@
 /** Commands that zkCli does not have: `tree` and `watch`. */
 
-import { escapeControls } from "../../common/escape-controls.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ZooKeeper } from "../index.ts";
 import type { Command } from "./commands.ts";
 import { childPath } from "./subtree.ts";

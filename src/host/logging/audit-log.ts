@@ -1,7 +1,7 @@
 /** Writes the audit log to a separate file, or to the operator's log on standard output. */
 
-import { escapeControls } from "../../common/escape-controls.ts";
 import type { Reporter } from "../../common/io/environment.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { type AuditEvent, auditLine } from "../../server/requests/audit.ts";
 import { LineFile } from "../disk/line-file.ts";

@@ -4,8 +4,8 @@
  * per minute.
  */
 
-import { escapeControls } from "../../common/escape-controls.ts";
 import type { Report, Reporter } from "../../common/io/environment.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 
 const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 

@@ -4,7 +4,7 @@
  */
 
 import { formatSessionId, type SessionId } from "../../../spec/vocabulary.ts";
-import { escapeControls } from "../../common/escape-controls.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import { bracketed } from "../config/ensemble/server-address.ts";
 import type { ConnectionView } from "./view.ts";
 

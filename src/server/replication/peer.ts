@@ -7,7 +7,7 @@ import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
-import { type PeerChart, type PeerFunctions, peerHandlers, type Roles } from "./peer-handlers.ts";
+import { type PeerChart, type PeerFunctions, peerHandlers, type Roles } from "./peer-chart.ts";
 import type { RoleWorld } from "./role-world.ts";
 
 type Recovered = Extract<RareFact, { type: "RECOVERED" }>;

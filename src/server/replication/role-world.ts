@@ -16,7 +16,7 @@ import type { SnapshotSlices } from "./leader/history-sender.ts";
 import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import type { PingedLink } from "./leader/leadership-proof.ts";
 import type { Primary } from "./leader/primary.ts";
-import type { SnapshotSink } from "./learner/leader-connection.ts";
+import type { SnapshotSink } from "./leader-connection.ts";
 import type { PacketLink } from "./packet-link.ts";
 import type { RoleParts } from "./role-parts.ts";
 

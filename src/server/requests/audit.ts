@@ -4,10 +4,10 @@
  */
 
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../../spec/vocabulary.ts";
-import { escapeControls } from "../../common/escape-controls.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { shorten } from "../../common/shorten.ts";
+import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
 import type { ClientConnection } from "./connection/client-connection.ts";
 import type { WriteRequest } from "./upstream.ts";

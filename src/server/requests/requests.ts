@@ -8,6 +8,7 @@ import type { ClientConnection } from "./connection/client-connection.ts";
 import { connectionTable } from "./connection/connection-table.ts";
 import type { Connections } from "./connection/connections.ts";
 import type { Logins } from "./connection/logins.ts";
+import { Orphans } from "./connection/orphaned-writes.ts";
 import { beginReply, endReply } from "./connection/reply.ts";
 import { isRunnable, KeptBytes, PendingRequest } from "./connection/request-queue.ts";
 import type { Reads } from "./read/reads.ts";
@@ -15,7 +16,6 @@ import { kindOf, RequestKind } from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
-import { Orphans } from "./write/orphaned-writes.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
 
 /** The chart's hot event: one request as bytes. The state determines how it is handled. */

@@ -7,7 +7,7 @@ import type { Report } from "../../common/io/environment.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
 import { CommittedLog } from "../../server/replication/committed-log.ts";
 import { PacketLink } from "../../server/replication/packet-link.ts";
-import type { PeerChart } from "../../server/replication/peer-handlers.ts";
+import type { PeerChart } from "../../server/replication/peer-chart.ts";
 import { Replica } from "../../server/replication/replica.ts";
 import { ROLE_PARTS } from "../../server/replication/role-parts.ts";
 import { type RoleWorld, SAME_LIST } from "../../server/replication/role-world.ts";

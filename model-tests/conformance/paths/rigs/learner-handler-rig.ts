@@ -9,7 +9,7 @@ import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts"
 import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
-import type { PeerChart } from "../../../../src/server/replication/peer-handlers.ts";
+import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
 import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
 import { restingPeer, TestRoleWorld } from "../../../../src/testing/support/role-world.ts";
 import { listedIn } from "../pair-graph.ts";

@@ -5,7 +5,7 @@ import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import type { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
 import type { SnapshotSlices } from "../../../../src/server/replication/leader/history-sender.ts";
-import type { SnapshotSink } from "../../../../src/server/replication/learner/leader-connection.ts";
+import type { SnapshotSink } from "../../../../src/server/replication/leader-connection.ts";
 import type { RoleState } from "../../../../src/server/replication/role-world.ts";
 import type { StoredCharts } from "./chart-slot.ts";
 import type { Recovered } from "./model-disk.ts";

@@ -1,7 +1,7 @@
 /** The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare` and `cut`. */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
-import { escapeLines } from "../../../common/escape-controls.ts";
+import { escapeLines } from "../../../common/untrusted-text.ts";
 import { StartError } from "../../../host/start-error.ts";
 import { ConfigError } from "../../../server/config/config.ts";
 import { EpochError } from "../../../server/persistence/new-history.ts";

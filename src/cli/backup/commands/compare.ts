@@ -2,7 +2,7 @@
 
 import { parseArgs } from "node:util";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
-import { escapeControls } from "../../../common/escape-controls.ts";
+import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { differences } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";

@@ -2,8 +2,8 @@
 
 import { parseArgs } from "node:util";
 import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
-import { escapeControls } from "../../../common/escape-controls.ts";
 import { decodeTxn, type Txn, timeOfEntry } from "../../../common/protocol/txn.ts";
+import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { LogFile, SnapshotFile } from "../../../server/persistence/file-names.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { nodesBelow } from "../../../server/tree/walk.ts";

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
 import { pathProblem } from "../../../client/operations.ts";
-import { escapeLines } from "../../../common/escape-controls.ts";
+import { escapeLines } from "../../../common/untrusted-text.ts";
 import { readClientConfiguration } from "../../../host/config/client-configuration.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { removeMarks } from "../../../host/disk/directory-marks.ts";

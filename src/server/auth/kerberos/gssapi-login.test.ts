@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { repeatable } from "../../../testing/host/cryptography.ts";
-import { parseNameRules } from "../../config/security/auth-to-local.ts";
+import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import { Keytab } from "../../config/security/keytab.ts";
 import type { AuthStep } from "../auth-exchange.ts";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { repeatable } from "../../../testing/host/cryptography.ts";
 import { type DerNode, KerberosClient } from "../../../testing/support/kerberos-client.ts";
-import { parseNameRules } from "../../config/security/auth-to-local.ts";
+import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
 import type { AuthStep } from "../auth-exchange.ts";
 import { GssapiLogin } from "./gssapi-login.ts";

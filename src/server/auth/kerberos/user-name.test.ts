@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseNameRules } from "../../config/security/auth-to-local.ts";
+import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import { userName } from "./user-name.ts";
 

@@ -1,4 +1,4 @@
-import { shortName } from "../../config/security/auth-to-local.ts";
+import { shortName } from "../../config/keys/auth-to-local.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Settings for client authentication. */
 import type { HashAlgorithm } from "../../../common/io/cryptography.ts";
-import { type NameRules, parseNameRules } from "../security/auth-to-local.ts";
+import { type NameRules, parseNameRules } from "./auth-to-local.ts";
 import { type KeyRule, key, strict } from "./key-rule.ts";
 import { digest, flag, MEANS_OFF, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
 

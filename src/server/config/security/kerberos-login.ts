@@ -2,8 +2,8 @@
 
 import type { ReadFile } from "../config.ts";
 import { ConfigError } from "../config-error.ts";
+import { type NameRules, parseNameRules } from "../keys/auth-to-local.ts";
 import type { Settings } from "../keys/config-keys.ts";
-import { type NameRules, parseNameRules } from "./auth-to-local.ts";
 import type { LoginModule } from "./jaas-file.ts";
 import { Keytab } from "./keytab.ts";
 

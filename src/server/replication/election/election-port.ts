@@ -11,11 +11,11 @@ import type { MessageLog } from "../../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
+import { PeerLists } from "../membership/peer-configurations.ts";
 import { implausibleVote } from "../plausibility-checks.ts";
 import type { RoleNotifications } from "../role-world.ts";
 import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";
-import { PeerLists } from "./peer-configurations.ts";
 
 export interface ElectionPortOptions {
   readonly config: ServerConfig;

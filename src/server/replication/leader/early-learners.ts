@@ -4,7 +4,7 @@
  * when it leads; if its quorum port were closed until then, every learner would have to connect twice.
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
-import type { OwnPorts } from "../membership/own-ports.ts";
+import type { OwnPorts } from "../own-ports.ts";
 
 /** Id of the timer that ends the wait. */
 export const EARLY_LEARNERS = "early-learners";

@@ -11,7 +11,7 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
-import type { PeerFunctions } from "../peer-handlers.ts";
+import type { PeerFunctions } from "../peer-chart.ts";
 import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
 import type { LeaderView, SyncedLearnerView } from "./leader-view.ts";
 import type { HandlersLeader, LearnerHandler } from "./learner-handler.ts";

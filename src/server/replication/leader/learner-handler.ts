@@ -19,7 +19,7 @@ import {
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../packet-link.ts";
-import type { PeerFunctions } from "../peer-handlers.ts";
+import type { PeerFunctions } from "../peer-chart.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
 import type { RoleWorld } from "../role-world.ts";
 import type { ForwardingLink } from "./leader-broadcast.ts";

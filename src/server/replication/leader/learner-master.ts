@@ -8,7 +8,7 @@ import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../packet-link.ts";
-import type { PeerChart, PeerFunctions } from "../peer-handlers.ts";
+import type { PeerChart, PeerFunctions } from "../peer-chart.ts";
 import type { RoleWorld } from "../role-world.ts";
 import type { HistorySender, HistorySenderOptions, LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";

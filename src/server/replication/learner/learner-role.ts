@@ -17,11 +17,11 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";
-import type { PeerChart } from "../peer-handlers.ts";
+import type { PeerChart } from "../peer-chart.ts";
 import type { RoleWorld } from "../role-world.ts";
-import { type HotPacket, LeaderConnection } from "./leader-connection.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
 import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
 

@@ -22,11 +22,11 @@ import type { Storage } from "../../persistence/storage.ts";
 import type { Database } from "../../tree/database.ts";
 import type { ElectionRole } from "../election/election-role.ts";
 import type { PrimaryOptions } from "../leader/primary.ts";
-import type { PeerChart, Roles } from "../peer-handlers.ts";
+import type { OwnPorts } from "../own-ports.ts";
+import type { PeerChart, Roles } from "../peer-chart.ts";
 import type { Replica } from "../replica.ts";
 import type { RoleMembership } from "../role-world.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
-import type { OwnPorts } from "./own-ports.ts";
 import { forgetListsCommand, refusalToRunStandalone } from "./standalone-history.ts";
 
 export interface LiveReconfigurationOptions {

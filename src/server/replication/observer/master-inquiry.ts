@@ -5,7 +5,7 @@
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import { LeaderConnection } from "../learner/leader-connection.ts";
+import { LeaderConnection } from "../leader-connection.ts";
 import { PacketLink } from "../packet-link.ts";
 
 export interface MasterInquiryOptions {

@@ -11,7 +11,7 @@ import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
-import type { PeerFunctions } from "../peer-handlers.ts";
+import type { PeerFunctions } from "../peer-chart.ts";
 
 /** Session id, request number and type of a forwarded request. */
 const REQUEST_HEAD_BYTES = 16;

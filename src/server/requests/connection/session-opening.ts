@@ -6,13 +6,13 @@ import { SessionIds } from "../../sessions/session-ids.ts";
 import { SessionPasswords } from "../../sessions/session-passwords.ts";
 import type { ServingOptions } from "../serving-options.ts";
 import type { Upstream } from "../upstream.ts";
-import type { Orphans } from "../write/orphaned-writes.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame, awaitsSession } from "./connection-table.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
 import type { Connections } from "./connections.ts";
 import { judgeConnectRequest, type ReadOnlyByte, writeConnectResponse, writeSessionRefusal } from "./handshake.ts";
 import type { Leases } from "./leases.ts";
+import type { Orphans } from "./orphaned-writes.ts";
 import { WordAnswers } from "./word-answers.ts";
 
 /** A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use much memory. */

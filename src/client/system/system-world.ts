@@ -1,8 +1,8 @@
 /** The real environment: sockets, timers and the event loop of this process. */
 
-import type { ClientWorld } from "./io.ts";
-import { atTurnEnd, systemEnvironment, Timers } from "./system/clock.ts";
-import { Sockets, type TlsOptions } from "./system/socket.ts";
+import type { ClientWorld } from "../io.ts";
+import { atTurnEnd, systemEnvironment, Timers } from "./clock.ts";
+import { Sockets, type TlsOptions } from "./socket.ts";
 
 /** `tls`: options of Node's `tls.connect`; undefined: plain connections. */
 export const worldWith = (tls?: TlsOptions): ClientWorld => ({

@@ -2,12 +2,12 @@
  * This server's listening ports. A reconfig can change their addresses while the server runs (QuorumPeer.processReconfig):
  * the port is then opened at the new address. Existing connections stay.
  */
-import type { Reporter } from "../../../common/io/environment.ts";
-import type { Effect, Effects } from "../../../common/io/inputs-and-effects.ts";
-import type { ServerConfig } from "../../config/config.ts";
-import { bracketed, type Endpoint, endpointsOf, type ServerSpec } from "../../config/ensemble/server-address.ts";
-import type { LearnerPort } from "../role-world.ts";
-import type { EnsembleMembership } from "./ensemble-membership.ts";
+import type { Reporter } from "../../common/io/environment.ts";
+import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
+import type { ServerConfig } from "../config/config.ts";
+import { bracketed, type Endpoint, endpointsOf, type ServerSpec } from "../config/ensemble/server-address.ts";
+import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
+import type { LearnerPort } from "./role-world.ts";
 
 export type OwnPort = "client" | "election" | LearnerPort;
 type Listen = Extract<Effect, { type: "listen" }>;

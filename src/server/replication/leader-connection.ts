@@ -2,11 +2,11 @@
  * A learner's end of the connection to its leader: sends and receives packets, and the raw stream of a snapshot
  * (Learner.java).
  */
-import type { PeerEvent } from "../../../../spec/peer/setup.ts";
-import { type Epoch, epochOf, type Id, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
-import { OperatingError } from "../../../common/errors.ts";
-import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import type { PeerEvent } from "../../../spec/peer/setup.ts";
+import { type Epoch, epochOf, type Id, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import { OperatingError } from "../../common/errors.ts";
+import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import {
   type ForwardedRequest,
   LEARNER_PROTOCOL_VERSION,
@@ -15,9 +15,9 @@ import {
   type QuorumPacket,
   RECORDS_MOVES,
   SNAP_SIGNATURE,
-} from "../../../common/protocol/quorum/quorum-packet.ts";
-import { LearnerInfo } from "../../../common/protocol/records.ts";
-import type { PacketLink } from "../packet-link.ts";
+} from "../../common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../common/protocol/records.ts";
+import type { PacketLink } from "./packet-link.ts";
 
 /** Packets that a role's core handles if the peer chart allows it. */
 export type HotPacket = "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "REVALIDATE";

@@ -1,12 +1,12 @@
-import type { Cryptography } from "../../common/io/cryptography.ts";
-import type { Reporter } from "../../common/io/environment.ts";
-import type { ListenPort } from "../../common/io/inputs-and-effects.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
-import { endpointsOf, type ServerSpec } from "../../server/config/ensemble/server-address.ts";
-import { LiveContext } from "../tls/live-context.ts";
-import { TlsTransport } from "../tls/tls-transport.ts";
-import { withLogins } from "./quorum-auth.ts";
-import { plain, type Transport } from "./transport.ts";
+import type { Cryptography } from "../common/io/cryptography.ts";
+import type { Reporter } from "../common/io/environment.ts";
+import type { ListenPort } from "../common/io/inputs-and-effects.ts";
+import type { ServerConfig } from "../server/config/config.ts";
+import { endpointsOf, type ServerSpec } from "../server/config/ensemble/server-address.ts";
+import { withLogins } from "./net/quorum-auth.ts";
+import { plain, type Transport } from "./net/transport.ts";
+import { LiveContext } from "./tls/live-context.ts";
+import { TlsTransport } from "./tls/tls-transport.ts";
 
 /** The transport of each port, for both incoming and outgoing connections. */
 export interface Transports extends Readonly<Record<ListenPort, Transport>> {

@@ -6,7 +6,7 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
 import { differences, MAX_LIST_CHARACTERS, parseMembership, quorumOf } from "../../config/ensemble/membership.ts";
-import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
+import type { EnsembleMembership } from "./ensemble-membership.ts";
 
 interface PeerList {
   readonly text: string;
