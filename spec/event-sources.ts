@@ -4,7 +4,7 @@
  */
 import type { ClientConnectionEvent } from "./connection/client-connection.machine.ts";
 import type { ServerConnectionEvent } from "./connection/server-connection.machine.ts";
-import type { ElectionEvent } from "./election/election.machine.ts";
+import type { ElectionEvent } from "./election/counting.ts";
 import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { SessionEvent } from "./session/session.machine.ts";

@@ -1,7 +1,8 @@
 /** Known bugs of elections (M40 and similar ones), as variants of the production chart. */
 
 import { assign } from "xstate";
-import { type ElectionContext, type ElectionEvent, electionMachine } from "../../spec/election/election.machine.ts";
+import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
+import { electionMachine } from "../../spec/election/election.machine.ts";
 import { beats, sameSettledVote, sameVote } from "../../spec/election/vote-order.ts";
 import { ELECTION_GOALS } from "../../spec/invariants/election.invariants.ts";
 import { isQuorum, isVoter } from "../../spec/quorum.ts";

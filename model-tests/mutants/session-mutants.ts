@@ -6,9 +6,8 @@
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { isSessionMove } from "../../src/common/protocol/session-move.ts";
 import { sessionPassword } from "../../src/common/protocol/session-password.ts";
-import { makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { isSessionMove, makeTxn, type Txn } from "../../src/common/protocol/txn.ts";
 import { saysSessionMoved } from "../../src/server/requests/write/txn-reply.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { ApplyResult } from "../../src/server/tree/apply-result.ts";

@@ -3,9 +3,52 @@
  * their election.
  */
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../quorum.ts";
-import { NO_ZXID, type Vote } from "../vocabulary.ts";
-import type { ElectionContext, ElectionEvent, Notification } from "./election.machine.ts";
+import { type Epoch, NO_ZXID, type PeerState, type ServerId, type Vote, type Zxid } from "../vocabulary.ts";
 import { type Ballot, beats, sameSettledVote, sameVote } from "./vote-order.ts";
+
+export interface ElectionInput {
+  readonly self: ServerId;
+  readonly quorum: QuorumConfig;
+}
+
+export interface ElectionContext extends ElectionInput {
+  /** Logical clock: the present round. It never decreases while the process lives. */
+  readonly round: number;
+  /** This server's vote for itself at the start of the election. */
+  readonly initialVote: Vote;
+  readonly proposal: Vote;
+  /** Votes of this round, by voter. */
+  readonly ballots: Readonly<Record<number, Ballot>>;
+  /**
+   * Notifications of servers that have finished their election, whatever their round. A server that joins late uses
+   * them to find a running ensemble.
+   */
+  readonly outOfElection: Readonly<Record<number, Ballot>>;
+  /** Votes of servers that have left the leader elected by this server before it was established. */
+  readonly departed: Readonly<Record<number, Vote>>;
+  /** Voters whose election channel is known to be down. */
+  readonly unreachable: readonly ServerId[];
+  readonly intervalMs: number;
+}
+
+export type ElectionEvent =
+  | { readonly type: "LOOK"; readonly zxid: Zxid; readonly currentEpoch: Epoch }
+  | {
+      readonly type: "NOTIFICATION";
+      readonly from: ServerId;
+      readonly vote: Vote;
+      readonly state: PeerState;
+      /** The quorum rule of the sender's list, if that list differs from ours. */
+      readonly quorum?: QuorumConfig;
+    }
+  | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
+  | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
+  /** The set of voters has changed. */
+  | { readonly type: "MEMBERSHIP_CHANGED"; readonly quorum: QuorumConfig }
+  /** The ensemble has established a new epoch, which must appear in the votes for servers that join later. */
+  | { readonly type: "EPOCH_ESTABLISHED"; readonly epoch: Epoch };
+
+export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
 
 /** Candidates that may be voted for: servers in our list, or in the list of the voter that proposes them. */
 export const eligible = ({ quorum }: ElectionContext, event: Notification): QuorumConfig =>

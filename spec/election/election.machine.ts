@@ -7,20 +7,22 @@
  * better vote can arrive, so the server decides without the finalize wait (deviations.md, "finalize wait").
  */
 import { assign, setup } from "xstate";
-import type { QuorumConfig } from "../quorum.ts";
 import { isVoter } from "../quorum.ts";
-import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
-import { NO_ZXID } from "../vocabulary.ts";
+import { type Epoch, NO_ZXID, type PeerState, type ServerId, type Vote, type Zxid } from "../vocabulary.ts";
 import {
   afterVote,
   afterWord,
   candidateHasQuorum,
   counts,
   departs,
+  type ElectionContext,
+  type ElectionEvent,
+  type ElectionInput,
   eligible,
   everyoneSpoke,
   hasLostHistory,
   leadsByItsOwnList,
+  type Notification,
   outvoted,
   settledEnsemble,
 } from "./counting.ts";
@@ -37,48 +39,6 @@ export const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
  */
 export const MAX_ROUND = 2 ** 48;
 
-export interface ElectionInput {
-  readonly self: ServerId;
-  readonly quorum: QuorumConfig;
-}
-
-export interface ElectionContext extends ElectionInput {
-  /** Logical clock: the present round. It never decreases while the process lives. */
-  readonly round: number;
-  /** This server's vote for itself at the start of the election. */
-  readonly initialVote: Vote;
-  readonly proposal: Vote;
-  /** Votes of this round, by voter. */
-  readonly ballots: Readonly<Record<number, Ballot>>;
-  /**
-   * Notifications of servers that have finished their election, whatever their round. A server that joins late uses
-   * them to find a running ensemble.
-   */
-  readonly outOfElection: Readonly<Record<number, Ballot>>;
-  /** Votes of servers that have left the leader elected by this server before it was established. */
-  readonly departed: Readonly<Record<number, Vote>>;
-  /** Voters whose election channel is known to be down. */
-  readonly unreachable: readonly ServerId[];
-  readonly intervalMs: number;
-}
-
-export type ElectionEvent =
-  | { readonly type: "LOOK"; readonly zxid: Zxid; readonly currentEpoch: Epoch }
-  | {
-      readonly type: "NOTIFICATION";
-      readonly from: ServerId;
-      readonly vote: Vote;
-      readonly state: PeerState;
-      /** The quorum rule of the sender's list, if that list differs from ours. */
-      readonly quorum?: QuorumConfig;
-    }
-  | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
-  | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
-  /** The set of voters has changed. */
-  | { readonly type: "MEMBERSHIP_CHANGED"; readonly quorum: QuorumConfig }
-  /** The ensemble has established a new epoch, which must appear in the votes for servers that join later. */
-  | { readonly type: "EPOCH_ESTABLISHED"; readonly epoch: Epoch };
-
 export type ElectionEffect =
   /** Sends to every other voter (the server's own vote is in `ballots` from the start). */
   | { readonly type: "notification.broadcast"; readonly vote: Vote }
@@ -90,8 +50,6 @@ export type ElectionEffect =
   | { readonly type: "election.outvoted" };
 
 const NOBODY: Vote = { leader: -1 as ServerId, zxid: NO_ZXID, electionEpoch: 0, peerEpoch: -1 as Epoch };
-
-export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
 
 function ownVote(context: ElectionContext, round: number, zxid: Zxid, currentEpoch: Epoch): Vote {
   // A non-voter proposes nothing and adopts the voters' decision.

@@ -3,7 +3,6 @@ import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { Inbox } from "./async-queue.ts";
 import { ConnectionLoss, errorFor } from "./errors.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
 
 export interface WatchOptions {
   /** Whether to receive events for the node and everything below it, instead of the node and its list of children. */
@@ -12,9 +11,15 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
+interface Client {
+  onState(listener: (state: SessionState) => void): () => void;
+  addWatch(path: string, watcher: Watcher, options: { readonly recursive: boolean }): Promise<void>;
+  removeWatches(path: string, kind: "any", watcher: Watcher): Promise<void>;
+}
+
 /** The events of a persistent watch. See `ZooKeeper.watch`. */
 export function watchEvents(
-  zk: ZooKeeper,
+  zk: Client,
   path: string,
   { recursive = false, signal }: WatchOptions,
 ): Inbox<WatchedEvent> {
@@ -55,7 +60,7 @@ export function watchEvents(
 const LOOK_AGAIN: WatchedEvent = { type: "None", state: "SyncConnected", path: null };
 
 /** The states of a session, from the current to the last one. See `ZooKeeper.states`. */
-export function sessionStates(zk: Pick<ZooKeeper, "onState">, current: SessionState): Inbox<SessionState> {
+export function sessionStates(zk: Pick<Client, "onState">, current: SessionState): Inbox<SessionState> {
   const stop = zk.onState((state) => tell(state));
   const inbox = new Inbox<SessionState>(() => void stop());
   const tell = (state: SessionState): void => {

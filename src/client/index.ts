@@ -9,7 +9,7 @@ export type { RequestDiagnostics, StateDiagnostics } from "./diagnostics.ts";
 export * from "./errors.ts";
 export type { WatchOptions } from "./events.ts";
 export type { ClientWorld, ServerAddress } from "./io.ts";
-export { type Limits, type Operations, type RetryPolicy, retryUpTo } from "./limits.ts";
+export { type Limits, type RetryPolicy, retryUpTo } from "./limits.ts";
 export type { ClientObserver, ConnectionInfo, ReplyInfo, RequestInfo } from "./observer.ts";
 export {
   ANY_VERSION,
@@ -28,4 +28,5 @@ export type { SaslCredentials } from "./system/digest-login.ts";
 export { serversFromDns } from "./system/dns.ts";
 export type { Transaction } from "./transaction.ts";
 export type { SessionState, WatchedEvent, WatchedEventType, Watcher } from "./watches.ts";
+export type { Operations } from "./zookeeper.ts";
 export { type ClientInfo, ZooKeeper } from "./zookeeper.ts";

@@ -1,6 +1,6 @@
 /** Operations with an abort signal, a time limit or retries: `zk.with({ … })`. */
 import { ConnectionLoss, OperationTimeout } from "./errors.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
+import type { Session } from "./session.ts";
 
 /** Operations that can safely be repeated if the answer was lost. */
 const REPEATABLE = [
@@ -17,7 +17,7 @@ const REPEATABLE = [
   "sync",
   "check",
   "addWatch",
-] as const satisfies readonly (keyof ZooKeeper)[];
+] as const;
 
 const ONCE = [
   "create",
@@ -29,10 +29,10 @@ const ONCE = [
   "reconfig",
   "addAuth",
   "removeWatches",
-] as const satisfies readonly (keyof ZooKeeper)[];
+] as const;
 
-/** Every operation of a client. */
-export type Operations = Pick<ZooKeeper, (typeof REPEATABLE)[number] | (typeof ONCE)[number]>;
+export type OperationName = (typeof REPEATABLE)[number] | (typeof ONCE)[number];
+type Client = Session & Record<OperationName, unknown>;
 
 /** @param attempt counts from 1. @returns delay in ms before the next attempt; null: give up */
 export type RetryPolicy = (attempt: number) => number | null;
@@ -64,7 +64,7 @@ const NEVER: RetryPolicy = () => null;
 
 type Call = (...args: unknown[]) => Promise<unknown>;
 
-export function operationsWith(zk: ZooKeeper, limits: Limits): Operations {
+export function operationsWith<C extends Client>(zk: C, limits: Limits): Pick<C, OperationName> {
   const operations: Record<string, Call> = {};
   for (const [names, repeatable] of [[REPEATABLE, true] as const, [ONCE, false] as const]) {
     for (const name of names) {
@@ -72,11 +72,11 @@ export function operationsWith(zk: ZooKeeper, limits: Limits): Operations {
       operations[name] = (...args) => limited(zk, limits, () => attempts(zk, limits, repeatable, () => call(...args)));
     }
   }
-  return operations as unknown as Operations;
+  return operations as unknown as Pick<C, OperationName>;
 }
 
 async function attempts(
-  zk: ZooKeeper,
+  zk: Session,
   { signal, retry = false }: Limits,
   repeatable: boolean,
   call: () => Promise<unknown>,
@@ -94,7 +94,7 @@ async function attempts(
 }
 
 /** Returns the call's own promise unless a limit is reached first. */
-function limited(zk: ZooKeeper, { signal, timeoutMs }: Limits, call: () => Promise<unknown>): Promise<unknown> {
+function limited(zk: Session, { signal, timeoutMs }: Limits, call: () => Promise<unknown>): Promise<unknown> {
   if (signal === undefined && timeoutMs === undefined) return call();
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(signal.reason);

@@ -11,7 +11,7 @@ import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from 
 import { Request } from "./connection/request.ts";
 import { BadArguments, ConnectionLoss, errorFor } from "./errors.ts";
 import { type WatchOptions, watchEvents } from "./events.ts";
-import { type Limits, type Operations, operationsWith } from "./limits.ts";
+import { type Limits, type OperationName, operationsWith } from "./limits.ts";
 import {
   ANY_VERSION,
   type CreateOptions,
@@ -351,3 +351,6 @@ export class ZooKeeper extends Session {
     return promise;
   }
 }
+
+/** Every operation of a client. */
+export type Operations = Pick<ZooKeeper, OperationName>;

@@ -1,17 +1,11 @@
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Reporter } from "../common/io/environment.ts";
-import type { ListenPort } from "../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../server/config/config.ts";
 import { endpointsOf, type ServerSpec } from "../server/config/ensemble/server-address.ts";
 import { withLogins } from "./net/quorum-auth.ts";
-import { plain, type Transport } from "./net/transport.ts";
+import { plain, type Transport, type Transports } from "./net/transport.ts";
 import { LiveContext } from "./tls/live-context.ts";
 import { TlsTransport } from "./tls/tls-transport.ts";
-
-/** The transport of each port, for both incoming and outgoing connections. */
-export interface Transports extends Readonly<Record<ListenPort, Transport>> {
-  close(): void;
-}
 
 /**
  * `members`: the present servers of the ensemble.

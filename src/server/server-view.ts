@@ -1,6 +1,10 @@
 /** The view and the actions of a server for operator commands, evaluated on request. */
 import type { SessionId } from "../../spec/vocabulary.ts";
+import type { ChartTrace } from "../common/charts/chart-trace.ts";
+import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment } from "../common/io/environment.ts";
+import type { ServerCounters } from "../common/telemetry/counters.ts";
+import type { MessageLog } from "../common/telemetry/message-log.ts";
 import type {
   ConnectionView,
   HostFacts,
@@ -11,8 +15,29 @@ import type {
   WatchesView,
 } from "./admin/view.ts";
 import { Authentication } from "./auth/authentication.ts";
+import type { Storage } from "./persistence/storage.ts";
+import type { EnsembleMember } from "./replication/ensemble-member.ts";
+import type { ClientService } from "./requests/client-service.ts";
 import type { ClientConnection } from "./requests/connection/client-connection.ts";
-import type { Server, ServerOptions } from "./server.ts";
+import type { Database } from "./tree/database.ts";
+
+/** The parts of a server that operators can look into. */
+interface Server extends Pick<ServerView, "config"> {
+  readonly counters: ServerCounters;
+  readonly database: Database;
+  readonly service: ClientService;
+  readonly member: EnsembleMember;
+  readonly storage: Storage;
+  readonly trace: ChartTrace;
+  readonly messages: MessageLog;
+  readonly peerSinceMs: number;
+}
+
+interface ServerOptions {
+  readonly environment: Environment;
+  readonly cryptography: Cryptography;
+  readonly host: HostFacts;
+}
 
 /** ZooTrace's default. */
 const DEFAULT_TRACE_MASK = 306n;

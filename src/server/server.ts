@@ -20,8 +20,7 @@ import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./adm
 import type { ServerConfig } from "./config/config.ts";
 import { Departure } from "./graceful-shutdown.ts";
 import { Storage } from "./persistence/storage.ts";
-import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "./persistence/storage-facts.ts";
-import { traceWrites } from "./persistence/trace-fact.ts";
+import { DEFAULT_STORAGE_CONFIG, type StorageConfig, traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
 import { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ListHistory } from "./replication/membership/ensemble-membership.ts";

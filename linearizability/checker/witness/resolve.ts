@@ -5,7 +5,7 @@
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
+import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";

@@ -2,7 +2,8 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
-import { type ElectionContext, electionMachine } from "../../../spec/election/election.machine.ts";
+import type { ElectionContext } from "../../../spec/election/counting.ts";
+import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";

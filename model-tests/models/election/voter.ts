@@ -4,8 +4,8 @@
  */
 
 import type { AnyStateMachine } from "xstate";
-import type { ElectionContext, ElectionEvent, electionMachine } from "../../../spec/election/election.machine.ts";
-import { MIN_NOTIFICATION_INTERVAL_MS } from "../../../spec/election/election.machine.ts";
+import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
+import { type electionMachine, MIN_NOTIFICATION_INTERVAL_MS } from "../../../spec/election/election.machine.ts";
 import type { Ballot } from "../../../spec/election/vote-order.ts";
 import type { Decision, ElectionServer, Heard } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";

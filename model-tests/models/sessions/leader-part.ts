@@ -3,7 +3,7 @@
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
-import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-options.ts";
 import { Prepare } from "../../../src/server/requests/write/prepare.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import type { Database } from "../../../src/server/tree/database.ts";

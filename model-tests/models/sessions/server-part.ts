@@ -10,7 +10,7 @@ import type { Effects } from "../../../src/common/io/inputs-and-effects.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { ServerCounters } from "../../../src/common/telemetry/counters.ts";
 import { ClientService } from "../../../src/server/requests/client-service.ts";
-import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-options.ts";
 import type { Upstream, WriteRequest } from "../../../src/server/requests/upstream.ts";
 import type { ApplyResult } from "../../../src/server/tree/apply-result.ts";
 import type { Database } from "../../../src/server/tree/database.ts";

@@ -9,7 +9,7 @@ import { CLIENT_INVARIANTS, type ClientWorld } from "../../../spec/invariants/cl
 import { SESSION_INVARIANTS, type SessionWorld as SessionView } from "../../../spec/invariants/session.invariants.ts";
 import { WATCH_INVARIANTS, type WatchWorld } from "../../../spec/invariants/watch.invariants.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
-import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
+import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import { always, type Model, type StateProperty } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { OPERATIONS, type Operation } from "./client-part.ts";

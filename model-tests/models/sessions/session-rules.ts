@@ -2,7 +2,7 @@
  * The behaviour of the session models that mutants change. The default is production's; each mutant replaces one entry.
  */
 
-import type { ServingConfig } from "../../../src/server/requests/serving-config.ts";
+import type { ServingConfig } from "../../../src/server/requests/serving-options.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import type { Send } from "./client-part.ts";
 import { type MakeTracker, productionTracker } from "./leader-part.ts";

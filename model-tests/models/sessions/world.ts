@@ -7,8 +7,7 @@ import { makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode, Xid } from "../../../src/common/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../src/common/protocol/session-move.ts";
-import { encodeTxn, makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
+import { encodeTxn, MOVE_CXID, makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
 import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import { hashOf } from "../../checker/fingerprint.ts";
 import { databases } from "../replay/replay-rules.ts";

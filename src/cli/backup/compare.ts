@@ -1,8 +1,8 @@
 /** Compares the nodes of two trees. */
 import { counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
+import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../server/tree/database.ts";
-import { nodesBelow } from "../../server/tree/walk.ts";
 import { isSameAcl, isWithin } from "./nodes.ts";
 
 export interface Difference {

@@ -22,8 +22,8 @@ import {
   loadSnapshot,
   type SnapshotVerdict,
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
+import { newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
-import { newestChange } from "../../server/tree/walk.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
 const BATCH_BYTES = 2 ** 20;

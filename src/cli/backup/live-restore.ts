@@ -10,9 +10,9 @@ import { NoAuth, NoNode } from "../../client/errors.ts";
 import type { CreateOptions, TransactionOp } from "../../client/operations.ts";
 import type { ZooKeeper } from "../../client/zookeeper.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
+import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { MAX_TTL_MS } from "../../server/tree/ephemeral-owner.ts";
 import type { Znode } from "../../server/tree/store/znode-records.ts";
-import { nodesBelow } from "../../server/tree/walk.ts";
 import { childOf, isSameAcl, isWithin, parentOf } from "./nodes.ts";
 import { Refusal } from "./refusal.ts";
 

@@ -6,8 +6,8 @@
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import { beginHistory } from "../../server/persistence/new-history.ts";
+import { nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
-import { nodesBelow } from "../../server/tree/walk.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { done } from "./disk-calls.ts";
 import { isWithin } from "./nodes.ts";

@@ -2,8 +2,8 @@
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { errorName } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import { isSessionMove } from "../../common/protocol/session-move.ts";
 import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
+import { isSessionMove } from "../../common/protocol/txn.ts";
 
 export interface NodeChange {
   readonly action: "created" | "changed" | "deleted" | "ACL set";

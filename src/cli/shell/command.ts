@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { CliError } from "../../client/shell/command.ts";
+import { CliError } from "../../client/shell/line-syntax.ts";
 import { errorText } from "../../client/shell/output-format.ts";
 import { Shell } from "../../client/shell/shell.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";

@@ -17,7 +17,7 @@ import {
 } from "../../testing/support/scripted-client-world.ts";
 import { AuthFailed, ClientClosed, ConnectionLoss, SessionExpired } from "../errors.ts";
 import type { WatchedEvent } from "../watches.ts";
-import { frame } from "./frame.ts";
+import { frame } from "./request.ts";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

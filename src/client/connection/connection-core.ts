@@ -18,17 +18,23 @@ import { JuteError, JuteReader } from "../../common/protocol/jute/jute-reader.ts
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse } from "../../common/protocol/records.ts";
 import { CLOSING, errorFor } from "../errors.ts";
-import { type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
+import { type ClientIoEffect, type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
-import { ApplicationTimers } from "./application-timers.ts";
-import type { ClientFunctions } from "./client-functions.ts";
 import { type ClientPhase, SESSION_STATES } from "./client-phase.ts";
 import type { ConnectionCoreOptions } from "./connection-options.ts";
-import { frame } from "./frame.ts";
 import { LoginFrames } from "./login-frames.ts";
-import { Request } from "./request.ts";
+import { frame, Request } from "./request.ts";
 import { type CurrentConnection, RequestStream, StreamError } from "./request-stream.ts";
 import { backoffMs, ServerList } from "./server-list.ts";
+
+/** Functions for the chart's hot events. */
+export interface ClientFunctions {
+  /** Returns false if the request was refused and its promise rejected. */
+  SEND(request: Request): boolean;
+  REPLY(xid: number, reader: JuteReader): void;
+  WATCH_EVENT(xid: number, reader: JuteReader): void;
+  CONNECT_RESPONSE(reader: JuteReader): void;
+}
 
 const NO_PASSWORD = Buffer.alloc(16);
 const NO_SOCKET: ClientSocketId = 0;
@@ -448,3 +454,35 @@ export class ConnectionCore {
 const BACKOFF_TIMER = "client:backoff";
 /** Part of the id that xstate gives to the timer of the chart's `silence` delay. */
 const SILENCE = ".silence.";
+
+// The application's timers. They use the client's clock, which tests can control.
+
+const APPLICATION_TIMER = "application:";
+
+export class ApplicationTimers {
+  readonly #perform: (effect: ClientIoEffect) => void;
+  readonly #running = new Map<string, () => void>();
+  #latest = 0;
+
+  constructor(perform: (effect: ClientIoEffect) => void) {
+    this.#perform = perform;
+  }
+
+  /** @returns a function that cancels the timer */
+  after(delayMs: number, fire: () => void): () => void {
+    const id = `${APPLICATION_TIMER}${++this.#latest}`;
+    this.#running.set(id, fire);
+    this.#perform({ type: "timer.set", id, delayMs });
+    return () => {
+      if (this.#running.delete(id)) this.#perform({ type: "timer.clear", id });
+    };
+  }
+
+  /** @returns whether the id belongs to one of these timers */
+  fired(id: string): boolean {
+    const fire = this.#running.get(id);
+    this.#running.delete(id);
+    fire?.();
+    return id.startsWith(APPLICATION_TIMER);
+  }
+}

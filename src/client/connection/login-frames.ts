@@ -3,7 +3,7 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import type { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
-import { frame } from "./frame.ts";
+import { frame } from "./request.ts";
 import { StreamError } from "./request-stream.ts";
 
 const NO_TOKEN = Buffer.alloc(0);

@@ -1,4 +1,6 @@
 /** Pending operations: the request and its promise. */
+
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { ZooKeeperError } from "../errors.ts";
 import type { Watcher, WatchKind } from "../watches.ts";
 
@@ -85,4 +87,13 @@ export class RequestQueue {
     this.#head = 0;
     return all as Request[];
   }
+}
+
+/** A single frame with its length. Requests of a session share one writer instead (request-stream.ts). */
+export function frame(write: (writer: JuteWriter) => void): Buffer {
+  const writer = new JuteWriter(64);
+  writer.int(0);
+  write(writer);
+  writer.patchInt(0, writer.offset - 4);
+  return writer.take();
 }

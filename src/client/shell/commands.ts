@@ -1,40 +1,14 @@
 /** The shell's commands: the common ones of zkCli, with its options, output and error messages. */
 
 import { FULL_VERSION } from "../../common/version.ts";
-import { type Acl, type CreateOptions, ErrorCode, errorFor, type Watcher, type ZooKeeper } from "../index.ts";
-import { CliError } from "./command.ts";
-import { type Arguments, parseInteger } from "./line-syntax.ts";
+import { type Acl, type CreateOptions, ErrorCode, errorFor, type Watcher } from "../index.ts";
+import type { Command, CommandScope } from "./command.ts";
+import { type Arguments, CliError, parseInteger } from "./line-syntax.ts";
 import { aclText, listText, parseAcl, statText } from "./output-format.ts";
 import { delquota, listquota, setquota } from "./quota-commands.ts";
 import { config, reconfig } from "./reconfig-commands.ts";
 import { deleteSubtree, visitSubtree } from "./subtree.ts";
 import { tree, watch } from "./view-commands.ts";
-
-/** What a command can use. */
-export interface CommandScope {
-  readonly zk: ZooKeeper;
-  /** Prints events of watches. */
-  readonly watcher: Watcher;
-  print(text: string): void;
-  /** Prints a result: with `--json` the value itself, otherwise its text. */
-  show(value: unknown, text: () => string): void;
-  /** Whether `--json` was given, so that the output is read by a program. */
-  readonly json: boolean;
-  /** Whether commands are typed interactively. */
-  readonly interactive: boolean;
-  /** Prints a line to the error output, where zkCli also confirms creates. */
-  complain(line: string): void;
-}
-
-export interface Command {
-  /** Arguments as shown by `help`. */
-  readonly usage: string;
-  /** Options for `parseArguments`. */
-  readonly options: string;
-  /** With fewer words than this, the usage is printed. */
-  readonly words: number;
-  run(scope: CommandScope, args: Arguments): Promise<void>;
-}
 
 const DEFAULT_BATCH = 1000;
 

@@ -1,5 +1,13 @@
-/** Splits a command line into words and options as zkCli does. */
-import { CliError } from "./command.ts";
+/** Ends a command with a message and an exit code. */
+export class CliError extends Error {
+  override readonly name = "CliError";
+  readonly exitCode: number;
+
+  constructor(message: string, exitCode = 1) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+}
 
 /** Quoted words keep their spaces (ZooKeeperMain.MyCommandOptions.parseCommand). */
 export function splitLine(line: string): string[] {
@@ -68,3 +76,6 @@ export function parseInteger(text: string): number {
     throw new CliError(`For input string: "${text}"`);
   return number;
 }
+
+/** Exit code for an unknown command, as in a shell. */
+export const COMMAND_NOT_FOUND = 127;

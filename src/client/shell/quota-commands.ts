@@ -1,7 +1,7 @@
 /** setquota, listquota and delquota, as in zkCli (SetQuotaCommand, ListQuotaCommand, DelQuotaCommand). */
 import { NodeExists, NoNode, type ZooKeeper } from "../index.ts";
-import { CliError } from "./command.ts";
-import type { Command } from "./commands.ts";
+import type { Command } from "./command.ts";
+import { CliError } from "./line-syntax.ts";
 import { childPath } from "./subtree.ts";
 
 const ROOT = "/zookeeper/quota";

@@ -1,9 +1,9 @@
 /** config and reconfig: the ensemble's server list (GetConfigCommand, ReconfigCommand). */
 import { readFileSync } from "node:fs";
 import { BadArguments, type ReconfigOptions } from "../index.ts";
-import { CliError } from "./command.ts";
-import type { Command } from "./commands.ts";
+import type { Command } from "./command.ts";
 import type { Arguments } from "./line-syntax.ts";
+import { CliError } from "./line-syntax.ts";
 import { statText } from "./output-format.ts";
 
 export const config: Command = {

@@ -2,9 +2,9 @@
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import type { ClientProtection } from "../../host/config/client-configuration.ts";
 import { type ClientPhase, connect, type SessionId, type WatchedEvent, type ZooKeeper } from "../index.ts";
-import { CliError, COMMAND_NOT_FOUND } from "./command.ts";
-import { COMMANDS, type CommandScope } from "./commands.ts";
-import { parseArguments, splitLine } from "./line-syntax.ts";
+import type { CommandScope } from "./command.ts";
+import { COMMANDS } from "./commands.ts";
+import { CliError, COMMAND_NOT_FOUND, parseArguments, splitLine } from "./line-syntax.ts";
 import { errorText, eventText } from "./output-format.ts";
 
 export interface ShellOptions {

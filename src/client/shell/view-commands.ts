@@ -2,7 +2,7 @@
 
 import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ZooKeeper } from "../index.ts";
-import type { Command } from "./commands.ts";
+import type { Command } from "./command.ts";
 import { childPath } from "./subtree.ts";
 
 const SHOWN = 60;

@@ -8,8 +8,8 @@ import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
 import { formatReport } from "../../host/logging/report-log.ts";
 import { conditionOf } from "../../web/lab/server-status.ts";
 import { type Action, LabWorld } from "../../web/lab/world.ts";
-import { type Cause, type Incident, incidentsOf } from "./incidents.ts";
-import { type Life, LifeReader } from "./lives.ts";
+import { type Incident, incidentsOf } from "./incidents.ts";
+import { type Cause, type Life, LifeReader } from "./lives.ts";
 import { sentenceOf } from "./sentences.ts";
 
 interface Plant {

@@ -3,7 +3,30 @@
  * end.
  */
 import type { Step } from "./chart-history.ts";
-import type { Cause } from "./incidents.ts";
+
+export type Cause =
+  /** The process ended without a shutdown: kill -9, a crash, or a power failure. */
+  | "killed"
+  | "stopped"
+  /** The process ended, and its log would be the same after a shutdown: Apache ZooKeeper logs none. */
+  | "ended"
+  /** The connections broke, and the server's log has no later line: the process ended, or the log is incomplete. */
+  | "log ends"
+  /** The process stood still for a while and then continued: SIGSTOP, a frozen machine, or a long pause. */
+  | "paused"
+  /** The process was running, but exchanged no messages with the others. */
+  | "cut off"
+  | "disk failed"
+  | "disk full"
+  /** The last transaction number of the epoch was used. */
+  | "counter exhausted"
+  /** An operator has made another server the leader. */
+  | "handed over"
+  /** A reconfig removed it from the list of servers, or made it an observer. */
+  | "removed"
+  /** A reconfig removed it, made it an observer or changed its address; an Apache log does not tell which. */
+  | "replaced"
+  | "unknown";
 
 export interface Life {
   readonly server: number;

@@ -2,9 +2,8 @@
  * Other information in servers' logs besides incidents: who led, starts and stops, and problems with disks and clients.
  * Lines about the same problem are combined into one note.
  */
-import type { Cause } from "./incidents.ts";
-import { DID } from "./sentences.ts";
-import { capital, duration, serverName } from "./server-names.ts";
+import type { Cause } from "./lives.ts";
+import { capital, DID, duration, serverName } from "./sentences.ts";
 
 export interface Note {
   readonly kind:

@@ -1,7 +1,7 @@
 /** Combines the traces of an ensemble into a recording that a page can replay. */
 import { ChartHistory, type Step } from "./chart-history.ts";
-import type { Cause, Incident } from "./incidents.ts";
-import type { Life } from "./lives.ts";
+import type { Incident } from "./incidents.ts";
+import type { Cause, Life } from "./lives.ts";
 import { type Note, noteSentence } from "./notes.ts";
 import { sentenceOf } from "./sentences.ts";
 

@@ -1,6 +1,7 @@
 /** Describes incidents in sentences for an operator. */
-import type { Cause, Fault, Incident } from "./incidents.ts";
-import { capital, duration } from "./server-names.ts";
+
+import type { Fault, Incident } from "./incidents.ts";
+import type { Cause } from "./lives.ts";
 
 export const DID: Readonly<Record<Cause, readonly [one: string, several: string]>> = {
   killed: ["was killed or crashed", "were killed or crashed"],
@@ -51,4 +52,20 @@ function byCause(faults: readonly Fault[]): Map<Cause, number[]> {
     );
   }
   return causes;
+}
+
+/** The id 0 means a standalone server, or a server whose log does not contain its id. */
+export function serverName(server: number): string {
+  return server === 0 ? "the server" : `server ${server}`;
+}
+
+export function duration(ms: number): string {
+  if (ms < 1000) return `${Math.round(ms)} ms`;
+  return ms < 60_000
+    ? `${(ms / 1000).toFixed(1)} s`
+    : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
+}
+
+export function capital(text: string): string {
+  return text.slice(0, 1).toUpperCase() + text.slice(1);
 }

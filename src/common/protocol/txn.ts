@@ -4,6 +4,7 @@
  */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../assert.ts";
+import { ErrorCode } from "./error-codes.ts";
 import { bool, buffer, type Field, int, long, nullableVector, tag, ustring, vector } from "./jute/fields.ts";
 import { JuteError, JuteReader } from "./jute/jute-reader.ts";
 import type { JuteWriter } from "./jute/jute-writer.ts";
@@ -263,4 +264,14 @@ function readCloseSession(reader: JuteReader): TxnBody {
 function writeCloseSession(writer: JuteWriter, body: TxnBody): void {
   assert(body.type === OpCode.closeSession, "A txn is written as what it is.");
   if (body.paths !== null) CloseSessionTxn.write(writer, body);
+}
+
+// A client that resumes its session in an ensemble is answered after a txn has recorded the move (decision 9). It is an
+// error txn, so Apache ZooKeeper's servers and tools read it, and it changes nothing there.
+
+/** Clients number their requests from 1, and use -1, -2, -4 and -8 for special ones. */
+export const MOVE_CXID = -16;
+
+export function isSessionMove({ cxid, body }: Txn): boolean {
+  return cxid === MOVE_CXID && body.type === OpCode.error && body.err === ErrorCode.SESSIONMOVED;
 }

@@ -6,12 +6,12 @@
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
 import { ConfigError, type Place } from "../../server/config/config-error.ts";
-import { DEFAULTS, type MutableSettings, ruleFor } from "../../server/config/keys/config-keys.ts";
+import { DEFAULTS, ruleFor } from "../../server/config/keys/config-keys.ts";
 import { trueFalse } from "../../server/config/keys/value-kinds.ts";
 import { parseProperties } from "../../server/config/properties.ts";
 import { parseJaasFile } from "../../server/config/security/jaas-file.ts";
-import { checkRevocation } from "../../server/config/security/protection.ts";
-import { refuseUnsupportedProtection } from "../../server/config/security/unsupported-protection.ts";
+import { checkRevocation, refuseUnsupportedProtection } from "../../server/config/security/protection.ts";
+import type { MutableSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { certificateFits } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";

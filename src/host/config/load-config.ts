@@ -6,7 +6,8 @@ import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:f
 import { dirname, join } from "node:path";
 import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../../server/config/config.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
-import { StartError } from "../start-error.ts";
+import { readIfThere } from "../disk/files.ts";
+import { codeOf, reason, StartError } from "../start-error.ts";
 
 export { StartError } from "../start-error.ts";
 
@@ -18,16 +19,6 @@ export function loadConfig(file: string, properties: ReadonlyMap<string, string>
   const parsed = parseConfig(readText(file, "configuration"), file, readText, properties);
   if (parsed.config.standalone) return parsed;
   return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
-}
-
-/** @returns null if the file does not exist. @throws StartError if it cannot be read */
-export function readIfThere(file: string): string | null {
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return null;
-    throw new StartError(codeOf(error), `Cannot read ${file}: ${reason(error)}.`, { cause: error });
-  }
 }
 
 function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
@@ -83,23 +74,4 @@ function isMade(path: string, mode: number): boolean {
 /** The message for a failed start, instead of a stack trace; null for internal errors. */
 export function startFailure(error: unknown): string | null {
   return error instanceof ConfigError || error instanceof StartError ? error.message : null;
-}
-
-function codeOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? "UNKNOWN";
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such file or directory",
-  EACCES: "permission denied",
-  EPERM: "not permitted",
-  EISDIR: "it is a directory",
-  ENOTDIR: "a part of the path is not a directory",
-  EEXIST: "a file is in the way",
-  EROFS: "the file system is read-only",
-  ENOSPC: "the disk is full",
-};
-
-function reason(error: unknown): string {
-  return REASONS[codeOf(error)] ?? (error as Error).message;
 }

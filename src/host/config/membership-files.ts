@@ -10,12 +10,11 @@ import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
-import { membershipOf } from "../../server/config/config-quorum.ts";
+import { membershipOf } from "../../server/config/config.ts";
 import { membershipText } from "../../server/config/ensemble/membership.ts";
 import type { ListHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
-import { replaceFile } from "../disk/files.ts";
-import { readIfThere } from "./load-config.ts";
+import { readIfThere, replaceFile } from "../disk/files.ts";
 
 /**
  * Its lines: the version of the list that was last in force, the list that the operator gave, and the lists that the

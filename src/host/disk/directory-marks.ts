@@ -9,10 +9,9 @@ import { counterOf } from "../../../spec/vocabulary.ts";
 import { messageOf } from "../../common/errors.ts";
 import type { Reporter } from "../../common/io/environment.ts";
 import { logsOf, type StoredFile, snapshotsOf } from "../../server/persistence/file-names.ts";
-import { readIfThere } from "../config/load-config.ts";
 import { StartError } from "../start-error.ts";
 import { type DiskDirs, OWNER_ONLY } from "./disk.ts";
-import { replaceFile } from "./files.ts";
+import { readIfThere, replaceFile } from "./files.ts";
 
 const BACKUP = "zoetrope.backup";
 const DATA = "zoetrope.dataDir";

@@ -1,7 +1,8 @@
 /** Small files beside the data and the configuration, and the permissions of copies. */
-import type { Stats } from "node:fs";
+import { readFileSync, type Stats } from "node:fs";
 import { chmod, chown, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { codeOf, reason, StartError } from "../start-error.ts";
 import { syncDirectory } from "./disk.ts";
 
 /** Replaces a file atomically and durably. @param original the file whose permissions it gets; default: by the umask */
@@ -31,4 +32,14 @@ export async function copyPermissions({ uid, gid, mode }: Stats, file: string): 
     .catch(() => {});
   const everybody = mode & (mode >> 3) & 0o7;
   await chmod(file, (await stat(file)).gid === gid ? mode & 0o777 : (mode & 0o700) | (everybody * 0o11));
+}
+
+/** @returns null if the file does not exist. @throws StartError if it cannot be read */
+export function readIfThere(file: string): string | null {
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return null;
+    throw new StartError(codeOf(error), `Cannot read ${file}: ${reason(error)}.`, { cause: error });
+  }
 }

@@ -7,8 +7,8 @@ import type { ServerConfig } from "../../server/config/config.ts";
 import { EpochError } from "../../server/persistence/new-history.ts";
 import { SNAPSHOT_HEADER_BYTES } from "../../server/persistence/snapshot/snapshot-format.ts";
 import { SnapshotParser } from "../../server/persistence/snapshot/snapshot-reader.ts";
+import { newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
-import { newestChange } from "../../server/tree/walk.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 import { problem } from "./snapshot-route.ts";
 

@@ -4,7 +4,7 @@
  */
 import type { Id } from "../../../spec/vocabulary.ts";
 import type { Reporter } from "../../common/io/environment.ts";
-import { shorten } from "../../common/shorten.ts";
+import { shorten } from "../../common/untrusted-text.ts";
 import type { ServerView } from "../../server/admin/view.ts";
 import { type AuditEvent, usersOf } from "../../server/requests/audit.ts";
 import { plainAddress } from "../net/sockets.ts";

@@ -7,8 +7,8 @@ import type { Duplex } from "node:stream";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { Effect, Input, ListenPort, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
-import type { Transports } from "../transports.ts";
 import type { Take } from "./shared-receive-buffer.ts";
+import type { Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
 type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;

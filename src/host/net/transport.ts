@@ -1,6 +1,6 @@
 /** Abstraction of plain and encrypted connections. All sockets have the same interface. */
 import type { Server, Socket } from "node:net";
-import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { lentServer, lentSocket, type Take } from "./shared-receive-buffer.ts";
 
 /**
@@ -33,3 +33,8 @@ export const plain: Transport = {
     return socket.connect({ host, port });
   },
 };
+
+/** The transport of each port, for both incoming and outgoing connections. */
+export interface Transports extends Readonly<Record<ListenPort, Transport>> {
+  close(): void;
+}

@@ -8,7 +8,7 @@ import { Authority, openssl } from "../../../linearizability/cluster/certificate
 import { javaCompiler } from "../../../linearizability/cluster/installed.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { readCertificates } from "./certificate-stores.ts";
-import { opensslCipher } from "./cipher-suites.ts";
+import { opensslCipher } from "./live-context.ts";
 
 test("Java's names of cipher suites are converted to OpenSSL's", () => {
   const names = [

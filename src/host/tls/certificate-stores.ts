@@ -1,7 +1,7 @@
 /** Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's TLS. */
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
-import type { TlsSettings } from "../../server/config/keys/tls-keys.ts";
+import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { identityInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
 

@@ -5,10 +5,10 @@
 import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
 import type { Reporter } from "../../common/io/environment.ts";
-import { PROTOCOLS, type TlsSettings } from "../../server/config/keys/tls-keys.ts";
+import { PROTOCOLS } from "../../server/config/keys/tls-keys.ts";
+import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
-import { isForTls13, opensslCipher } from "./cipher-suites.ts";
 
 /**
  * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it (`..data`), which a
@@ -142,4 +142,24 @@ function versionRange(enabled: readonly string[]): SecureContextOptions {
   const newest = PROTOCOLS.findLastIndex((version) => enabled.includes(version));
   const gap = PROTOCOLS.slice(0, newest).findLastIndex((version) => !enabled.includes(version));
   return { minVersion: PROTOCOLS[gap + 1] as Protocol, maxVersion: PROTOCOLS[newest] as Protocol };
+}
+
+// Converts names of cipher suites as used in Java (JSSE, IANA) to OpenSSL's names.
+
+export function isForTls13(name: string): boolean {
+  return /^TLS_(AES|CHACHA20)_/.test(name);
+}
+
+/** OpenSSL's own names are returned unchanged. */
+export function opensslCipher(name: string): string {
+  if (isForTls13(name) || !name.startsWith("TLS_")) return name;
+  const [exchange, cipher] = name.slice("TLS_".length).split("_WITH_");
+  if (exchange === undefined || cipher === undefined) return name;
+  const algorithm = cipher
+    .replace(/^AES_(\d+)/, "AES$1")
+    // OpenSSL's names omit CBC, and the hash of CHACHA20.
+    .replace("_CBC_", "_")
+    .replace(/^CHACHA20_POLY1305.*/, "CHACHA20-POLY1305")
+    .replaceAll("_", "-");
+  return exchange === "RSA" ? algorithm : `${exchange.replaceAll("_", "-")}-${algorithm}`;
 }

@@ -5,7 +5,7 @@ import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
-import type { TlsSettings } from "../../server/config/keys/tls-keys.ts";
+import type { TlsSettings } from "../../server/config/settings.ts";
 import { lentServer, type Take } from "../net/shared-receive-buffer.ts";
 import { type Accepted, closeOnError, plain, type Transport } from "../net/transport.ts";
 import { certificateFits, fitsNameOf } from "./host-names.ts";

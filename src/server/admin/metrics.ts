@@ -3,8 +3,10 @@
  * mntr, the AdminServer's monitor and the Prometheus endpoint all print this list. Metrics that are not measured here
  * are omitted rather than reported as 0.
  */
+
+import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Observed } from "../../common/telemetry/counters.ts";
-import type { Distribution } from "../../common/telemetry/series.ts";
+import { BOUNDS_MS, type Distribution } from "../../common/telemetry/series.ts";
 import type { ServerView } from "./view.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -164,4 +166,51 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
 /** Time from a commit to its application. Both happen in the same step, so it is always below a millisecond. */
 function withinOneStep(count: number): Series {
   return { count, sum: 0, min: 0, max: 0, average: () => 0, quantile: () => (count === 0 ? Number.NaN : 0) };
+}
+
+// Metrics that Apache ZooKeeper does not have: latency by operation, the state of each chart, and the lag of each
+// learner.
+
+const BOUNDS_SECONDS = BOUNDS_MS.map((ms) => ms / 1000);
+
+/** All metrics for the Prometheus endpoint. */
+export function* exportedMetrics(view: ServerView): Generator<Metric> {
+  yield* metricsOf(view);
+  yield* operationTimes(view);
+  yield* chartStates(view);
+  yield* learnerLags(view);
+  yield gauge("zoetrope_disk_full", view.diskIsFull() ? 1 : 0);
+}
+
+/** Time from the arrival of a request to its answer. */
+function* operationTimes({ counters: { operations } }: ServerView): Generator<Metric> {
+  for (const [operation, opCode] of Object.entries(OpCode)) {
+    const times = operations.of(opCode);
+    if (times === undefined) continue;
+    yield {
+      type: "histogram",
+      name: "zoetrope_request_seconds",
+      labels: { operation },
+      boundsSeconds: BOUNDS_SECONDS,
+      counts: times.counts,
+      sumSeconds: times.sumMs / 1000,
+    };
+  }
+}
+
+/** One series with value 1 for the present state of each chart. */
+function* chartStates(view: ServerView): Generator<Metric> {
+  for (const { name, state } of view.charts()) yield gauge("zoetrope_chart_state", 1, { chart: name, state });
+}
+
+function* learnerLags(view: ServerView): Generator<Metric> {
+  const learners = view.leader()?.synced ?? [];
+  const nowMs = view.monotonicMs();
+  const lag = (name: string, value: (learner: (typeof learners)[number]) => number): Metric[] =>
+    learners.map((learner) => gauge(name, value(learner), { learner: String(learner.id) }));
+  yield* lag("zoetrope_learner_unacked_txns", ({ unackedTxns }) => unackedTxns);
+  yield* lag("zoetrope_learner_lag_seconds", ({ unackedSinceMs: since }) =>
+    since === null ? 0 : (nowMs - since) / 1000,
+  );
+  yield* lag("zoetrope_learner_unsent_bytes", ({ unsentBytes }) => unsentBytes);
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../../model-tests/simulator/world.ts";
-import { MOST_NAMESPACES, NamespaceSizes, OTHER_NAMESPACES } from "../../common/telemetry/namespace-sizes.ts";
+import { MOST_NAMESPACES, NamespaceSizes, OTHER_NAMESPACES } from "../../common/telemetry/counters.ts";
 import { exposition } from "./exposition.ts";
 import { FourLetterWords } from "./four-letter-words.ts";
 import { metricsOf } from "./metrics.ts";

@@ -1,11 +1,11 @@
 import type { Id } from "../../../spec/vocabulary.ts";
-import type { Cryptography } from "../../common/io/cryptography.ts";
+import type { Cryptography, HashAlgorithm } from "../../common/io/cryptography.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { RemoteAddress, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { CLIENT_LOGIN } from "../../common/protocol/digest-md5.ts";
 import type { KerberosLogin } from "../config/security/kerberos-login.ts";
+import type { AuthSettings } from "../config/settings.ts";
 import type { AuthExchange } from "./auth-exchange.ts";
-import { type DigestConfig, digestIdentities } from "./digest.ts";
 import { DigestMd5Login } from "./digest-md5-login.ts";
 import { GssapiLogin } from "./kerberos/gssapi-login.ts";
 import { KerberosService } from "./kerberos/service.ts";
@@ -128,4 +128,26 @@ export class Authentication {
     const identity: Id = { scheme: "sasl", id: user };
     return this.#config.saslSuperUsers.includes(user) ? [identity, { scheme: "super", id: "" }] : [identity];
   }
+}
+
+// Scheme "digest": a user name and the hash of name and password (DigestAuthenticationProvider).
+
+export type DigestConfig = Pick<AuthSettings, "digestLogins" | "digestAlgorithm" | "superDigest">;
+
+/** null: digest logins are disabled. */
+export function digestIdentities(
+  credentials: Buffer,
+  { digestLogins, digestAlgorithm, superDigest }: DigestConfig,
+  cryptography: Cryptography,
+): readonly Id[] | null {
+  if (!digestLogins) return null;
+  const identity: Id = { scheme: "digest", id: digestId(credentials, digestAlgorithm, cryptography) };
+  const isSuper = superDigest?.split(",").includes(identity.id) === true;
+  return isSuper ? [{ scheme: "super", id: "" }, identity] : [identity];
+}
+
+/** `user:password` → `user:base64(hash(user:password))`. The user name ends at the first colon. */
+export function digestId(credentials: Buffer, algorithm: HashAlgorithm, { hash }: Cryptography): string {
+  const user = credentials.toString("utf8").split(":", 1)[0]!;
+  return `${user}:${hash(algorithm, credentials).toString("base64")}`;
 }

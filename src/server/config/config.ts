@@ -4,17 +4,24 @@
  * stops where Apache's does, and where continuing could split the ensemble, lose data or leave something unprotected.
  * Pure: `src/host` reads the files.
  */
+
+import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
-import { MAX_LIST_CHARACTERS } from "./ensemble/membership.ts";
+import { MAX_LIST_CHARACTERS, type Membership, quorumOf } from "./ensemble/membership.ts";
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
-import { DEFAULTS, isApacheOnly, type MutableSettings, ruleFor, type Settings } from "./keys/config-keys.ts";
+import { DEFAULTS, isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
-import { type PropertyEntry, parseProperties } from "./properties.ts";
-import { aclSchemes, checkTransports, enforcedAuthSchemes } from "./security/protection.ts";
+import { type PropertyEntry, parseProperties, type ReadFile } from "./properties.ts";
+import {
+  aclSchemes,
+  checkTransports,
+  enforcedAuthSchemes,
+  refuseUnsupportedProtection,
+} from "./security/protection.ts";
 import { readSaslLogins, type SaslLogins } from "./security/sasl-logins.ts";
-import { refuseUnsupportedProtection } from "./security/unsupported-protection.ts";
 import { parseServerId, parseVersion, ServerLines, versionInName } from "./server-lines.ts";
+import type { MutableSettings, Settings } from "./settings.ts";
 
 export { ConfigError } from "./config-error.ts";
 
@@ -171,9 +178,6 @@ function unknownKey(place: Place, key: string, value: string): string {
     ? `${placeText(place)}: ${key} is a setting of Apache ZooKeeper that has no effect here.`
     : `${placeText(place)}: unknown key ${key} is ignored.`;
 }
-
-/** Reads a file named by a setting; `what` describes it for error messages. Default encoding: UTF-8. */
-export type ReadFile = (file: string, what: string, encoding?: "utf8" | "latin1") => string;
 
 const noFiles: ReadFile = (file) => {
   throw new Error(`Nobody reads ${file}.`);
@@ -417,4 +421,17 @@ function withClientAddress(config: ServerConfig, own: ServerSpec, warnings: stri
     throw new ConfigError({ file, line: null }, "clientPort", found, expected);
   }
   return { ...config, clientPort: port, clientPortAddress: host };
+}
+
+// The server list, group and weight lines of a configuration as a Membership.
+
+/** Without reconfigEnabled, every list is treated like one from a file, whatever its version. */
+export function membershipOf(config: ServerConfig): Membership {
+  const { servers, groups, weights, reconfigEnabled, membershipVersion } = config;
+  return { version: reconfigEnabled ? membershipVersion : 0, servers, groups, weights };
+}
+
+/** The quorum rule of a configuration. */
+export function deciding(config: ServerConfig): QuorumConfig {
+  return config.standalone ? { voters: [config.serverId] } : quorumOf(membershipOf(config));
 }

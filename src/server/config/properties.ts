@@ -63,3 +63,6 @@ export function systemProperties(args: readonly string[]): ReadonlyMap<string, s
     }),
   );
 }
+
+/** Reads a file named by a setting; `what` describes it for error messages. Default encoding: UTF-8. */
+export type ReadFile = (file: string, what: string, encoding?: "utf8" | "latin1") => string;

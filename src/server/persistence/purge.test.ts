@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { StorageHarness } from "../../testing/support/storage-harness.ts";
 import { type LogFile, logsFrom, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
-import { planPurge } from "./purge-plan.ts";
+import { planPurge } from "./purge.ts";
 import type { LogReadingEnd } from "./storage-facts.ts";
 
 const files = (...names: string[]) => names.map((name) => ({ name, size: 100 }));

@@ -33,7 +33,7 @@ import type {
   StorageFact,
   StorageFailure,
 } from "./storage-facts.ts";
-import { traceFact } from "./trace-fact.ts";
+import { traceFact } from "./storage-facts.ts";
 
 export interface StorageOptions {
   readonly database: Database;

@@ -14,7 +14,7 @@ import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { MessageLog } from "../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../config/config.ts";
-import { membershipOf } from "../config/config-quorum.ts";
+import { membershipOf } from "../config/config.ts";
 import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts";
 import type { Storage, StorageListener } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
@@ -31,10 +31,9 @@ import { LiveReconfiguration, ROLE_CHANGE, STEP_DOWN } from "./membership/live-r
 import { ObservedServer } from "./observer/observed-server.ts";
 import { OwnPorts } from "./own-ports.ts";
 import { PacketLink } from "./packet-link.ts";
-import { Peer } from "./peer.ts";
+import { Peer, ROLE_PARTS } from "./peer.ts";
 import type { PeerChart } from "./peer-chart.ts";
 import type { Replica } from "./replica.ts";
-import { ROLE_PARTS } from "./role-parts.ts";
 import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-world.ts";
 
 export interface EnsembleMemberOptions {
@@ -329,7 +328,7 @@ export class EnsembleMember {
 
   // --- the roles' world
 
-  #world(): RoleWorld & ElectionWorld {
+  #world(): RoleWorld<typeof ROLE_PARTS> & ElectionWorld {
     const { config, storage, replica, environment, counters, report, tracer, effects } = this.#options;
     const { tickTimeMs, initLimitTicks, syncLimitTicks } = config;
     const member = this;

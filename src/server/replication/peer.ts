@@ -3,12 +3,35 @@
  * no phase of its own: a role exists between the chart's effects that open and close it. Production and the model
  * checker use this same class, each with its own `RoleWorld`.
  */
-import { peerMachine } from "../../../spec/peer/peer.machine.ts";
+import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
-import { type PeerChart, type PeerFunctions, peerHandlers, type Roles } from "./peer-chart.ts";
+import { HistorySender } from "./leader/history-sender.ts";
+import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
+import { LeaderRole } from "./leader/leader-role.ts";
+import { LearnerHandler } from "./leader/learner-handler.ts";
+import type { Primary } from "./leader/primary.ts";
+import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
+import { LearnerHistory } from "./learner/learner-history.ts";
+import { LearnerRole } from "./learner/learner-role.ts";
+import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
 import type { RoleWorld } from "./role-world.ts";
+
+// The classes that roles create. The model checker's mutants replace one of them.
+
+export const ROLE_PARTS = {
+  HistorySender,
+  LeaderBroadcast,
+  LeaderRole,
+  LearnerBroadcast,
+  LearnerHandler,
+  LearnerHistory,
+  LearnerRole,
+};
+
+export type RoleParts = typeof ROLE_PARTS;
 
 type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
 
@@ -23,7 +46,7 @@ const SERVING = ["leading.broadcast", "following.broadcast", "observing.broadcas
 export class Peer {
   readonly chart: PeerChart;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
-  readonly world: RoleWorld;
+  readonly world: RoleWorld<RoleParts>;
   /** Txns that the last role has logged but not committed. They are applied when the next role begins. */
   uncommitted: readonly LoggedTxn[] = [];
   /**
@@ -35,7 +58,7 @@ export class Peer {
   /** Time at which this server began to connect to its leader, whose first packet must arrive within initLimit. */
   #leaderSoughtMs = 0;
 
-  constructor(world: RoleWorld) {
+  constructor(world: RoleWorld<RoleParts>) {
     this.world = world;
     const { self, kind, standalone, quorum, limits } = world;
     this.chart = world.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
@@ -318,4 +341,35 @@ export class Peer {
     counters.electionMs.add(tookMs);
     report({ level: "info", message: what, data: { server: self, ...data, tookMs } });
   }
+}
+
+/** The role that the peer chart has opened; the others are null. */
+export interface Roles {
+  standalone: Primary | null;
+  leader: LeaderRole | null;
+  learner: LearnerRole | null;
+}
+
+/** A state names the handlers of a role only while that role exists. */
+export function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
+  return {
+    "standalone.appended": (upTo) => roles.standalone!.broadcast.commitUpTo(upTo),
+    "leader.appended": (upTo) => roles.leader!.broadcast!.appended(upTo),
+    "leader.ack": (learner, zxid) => roles.leader!.ack(learner, zxid),
+    "leader.caughtUp": (learner) => roles.leader!.ack(learner, learner.highestAck),
+    "leader.request": (learner, packet) => roles.leader!.request(learner, packet),
+    "leader.ping": (_, packet) => roles.leader!.touched(packet),
+    "leader.revalidate": (learner, packet) => roles.leader!.revalidate(learner, packet),
+    "history.appended": (upTo) => roles.learner!.history!.appended(upTo),
+    "history.proposal": (packet) => roles.learner!.history!.proposal(packet.zxid, roles.learner!.entryOf(packet)),
+    "history.commit": (packet) => roles.learner!.history!.commit(packet.zxid),
+    "history.inform": (packet) => roles.learner!.history!.inform(packet.zxid, roles.learner!.entryOf(packet)),
+    "learner.appended": (upTo) => roles.learner!.broadcast!.appended(upTo),
+    "learner.proposal": (packet) => roles.learner!.broadcast!.proposal(packet.zxid, roles.learner!.entryOf(packet)),
+    "learner.commit": (packet) => roles.learner!.broadcast!.commit(packet.zxid),
+    "learner.inform": (packet) => roles.learner!.broadcast!.inform(packet.zxid, roles.learner!.entryOf(packet)),
+    "learner.ping": (packet) => roles.learner!.pinged(packet.zxid),
+    "learner.sync": () => roles.learner!.synced(),
+    "learner.revalidate": (packet) => roles.learner!.revalidated(packet),
+  };
 }

@@ -7,15 +7,35 @@ import { assert } from "../../common/assert.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
-import type { ServerCounters } from "../../common/telemetry/counters.ts";
-import type { NamespaceSizes } from "../../common/telemetry/namespace-sizes.ts";
+import type { NamespaceSizes, ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import type { Database } from "../tree/database.ts";
 import { TreeLoader, TreeSnapshotter } from "../tree/tree-snapshotter.ts";
 import type { CommittedLog } from "./committed-log.ts";
-import type { RoleState } from "./role-world.ts";
+import type { SnapshotSlices } from "./leader/history-sender.ts";
+import type { SnapshotSink } from "./leader-connection.ts";
+
+/** The replicated tree, and the committed txns that are kept for learners. */
+export interface RoleState {
+  readonly committedLog: CommittedLog;
+  readonly lastProcessed: Zxid;
+  /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
+  readonly mostLogBytes: number;
+  /** Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn. */
+  keep(zxid: Zxid, entry: Buffer): Buffer;
+  /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
+  deliver(zxid: Zxid, entry: Buffer): void;
+  /** False from the start of a synchronization until its history is applied: the tree may contain later txns too. */
+  exact(exact: boolean): void;
+  /** The tree as a stream for a learner. */
+  slices(): SnapshotSlices;
+  /** Prepares to receive a leader's stream; the tree is empty from now on. */
+  receive(): SnapshotSink;
+  /** The stream has ended: the tree is the leader's as of this txn. */
+  received(zxid: Zxid): void;
+}
 
 export interface ReplicaOptions {
   readonly database: Database;

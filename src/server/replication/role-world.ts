@@ -11,16 +11,13 @@ import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { Upstream } from "../requests/upstream.ts";
-import type { CommittedLog } from "./committed-log.ts";
-import type { SnapshotSlices } from "./leader/history-sender.ts";
 import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
-import type { PingedLink } from "./leader/leadership-proof.ts";
-import type { Primary } from "./leader/primary.ts";
-import type { SnapshotSink } from "./leader-connection.ts";
+import type { Leadership, Primary } from "./leader/primary.ts";
 import type { PacketLink } from "./packet-link.ts";
-import type { RoleParts } from "./role-parts.ts";
+import type { RoleState } from "./replica.ts";
 
-export interface RoleWorld {
+/** `Parts`: the classes that a role creates. The model checker's mutants replace one of them. */
+export interface RoleWorld<Parts = unknown> {
   readonly self: ServerId;
   readonly kind: LearnerKind;
   readonly standalone: boolean;
@@ -37,7 +34,7 @@ export interface RoleWorld {
   readonly clients: RoleClients;
   readonly election: RoleElection;
   readonly charts: Charts;
-  readonly parts: RoleParts;
+  readonly parts: Parts;
   readonly counters: ServerCounters;
   readonly report: Reporter;
   readonly tracer: Tracer | null;
@@ -108,26 +105,6 @@ export type RoleLog = Pick<
   | "isQuiet"
 >;
 
-/** The replicated tree, and the committed txns that are kept for learners. */
-export interface RoleState {
-  readonly committedLog: CommittedLog;
-  readonly lastProcessed: Zxid;
-  /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
-  readonly mostLogBytes: number;
-  /** Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn. */
-  keep(zxid: Zxid, entry: Buffer): Buffer;
-  /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
-  deliver(zxid: Zxid, entry: Buffer): void;
-  /** False from the start of a synchronization until its history is applied: the tree may contain later txns too. */
-  exact(exact: boolean): void;
-  /** The tree as a stream for a learner. */
-  slices(): SnapshotSlices;
-  /** Prepares to receive a leader's stream; the tree is empty from now on. */
-  receive(): SnapshotSink;
-  /** The stream has ended: the tree is the leader's as of this txn. */
-  received(zxid: Zxid): void;
-}
-
 export type LearnerPort = "quorum" | "observerMaster";
 
 export interface RoleLinks {
@@ -159,16 +136,6 @@ export interface RoleClients {
   renewed(): void;
   /** Creates the object that turns requests into txns and has them broadcast. */
   primary(broadcast: LeaderBroadcast, leadership: Leadership): Primary;
-}
-
-/** What a primary needs to know about its role. */
-export interface Leadership {
-  readonly mode: "leader" | "standalone";
-  /** Synchronized voters, which must confirm that this server still leads before a sync is answered. */
-  voters(): Iterable<PingedLink>;
-  ping(link: PingedLink): void;
-  /** No zxid is left in this epoch, so a new one is needed. */
-  exhausted(): void;
 }
 
 /** This server's part in elections. */

@@ -6,10 +6,9 @@
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
-import { shorten } from "../../common/shorten.ts";
-import { escapeControls } from "../../common/untrusted-text.ts";
+import { escapeControls, shorten } from "../../common/untrusted-text.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
-import type { ClientConnection } from "./connection/client-connection.ts";
+import type { AuditedCaller, ClientConnection } from "./connection/client-connection.ts";
 import type { WriteRequest } from "./upstream.ts";
 import { saysSessionMoved } from "./write/txn-reply.ts";
 
@@ -191,14 +190,6 @@ function oneField(text: string): string {
 
 function escaped(character: string): string {
   return JSON.stringify(character).slice(1, -1);
-}
-
-/** A client's fields in the audit log; cached with its connection until its next login. */
-export interface AuditedCaller {
-  readonly session: string;
-  readonly user: string;
-  readonly ip: string;
-  readonly ids: readonly Id[];
 }
 
 function callerOf(connection: ClientConnection, ids: readonly Id[]): AuditedCaller {

@@ -1,5 +1,5 @@
 /** Read access to the replicated znodes. Only Database.apply changes them. */
-import type { Acl } from "../../../spec/vocabulary.ts";
+import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { AclCache } from "./acl/acl-cache.ts";
 import { type EphemeralKind, joinHalves, kindOfOwner } from "./ephemeral-owner.ts";
@@ -364,4 +364,22 @@ export function writeWords(writer: JuteWriter, words: Int32Array): void {
 
 function orUndefined(node: Znode): Znode | undefined {
   return node === NO_NODE ? undefined : node;
+}
+
+// Visits all nodes at once, which takes too long for the tree of a server that serves.
+
+/** The node and everything below it, parents before their children. The tree must not change in the meantime. */
+export function* nodesBelow(tree: DataTree, top: Znode): Generator<Znode> {
+  const waiting = [top];
+  for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+    yield node;
+    tree.forEachChild(node, (child) => waiting.push(child));
+  }
+}
+
+/** The last zxid in any node. Snapshots from before 3.6, and those received from a leader, contain no other. */
+export function newestChange(tree: DataTree): Zxid {
+  let newest = 0;
+  for (const node of nodesBelow(tree, tree.root)) newest = Math.max(newest, tree.mzxid(node), tree.pzxid(node));
+  return newest as Zxid;
 }

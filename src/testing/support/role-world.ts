@@ -7,9 +7,9 @@ import type { Report } from "../../common/io/environment.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
 import { CommittedLog } from "../../server/replication/committed-log.ts";
 import { PacketLink } from "../../server/replication/packet-link.ts";
+import { ROLE_PARTS, type RoleParts } from "../../server/replication/peer.ts";
 import type { PeerChart } from "../../server/replication/peer-chart.ts";
 import { Replica } from "../../server/replication/replica.ts";
-import { ROLE_PARTS } from "../../server/replication/role-parts.ts";
 import { type RoleWorld, SAME_LIST } from "../../server/replication/role-world.ts";
 import { Database } from "../../server/tree/database.ts";
 
@@ -21,9 +21,9 @@ export class TestRoleWorld {
   readonly reports: Report[] = [];
   /** Sockets that the role has closed. */
   readonly closed: number[] = [];
-  readonly world: RoleWorld;
+  readonly world: RoleWorld<RoleParts>;
 
-  constructor(parts: Partial<RoleWorld> = {}) {
+  constructor(parts: Partial<RoleWorld<RoleParts>> = {}) {
     const counters = new ServerCounters(0);
     const report = (line: Report): void => void this.reports.push(line);
     const fixed = {
@@ -65,7 +65,7 @@ export class TestRoleWorld {
       tracer: null,
       nowMs: () => this.nowMs,
     };
-    this.world = { ...fixed, ...parts } as unknown as RoleWorld;
+    this.world = { ...fixed, ...parts } as unknown as RoleWorld<RoleParts>;
   }
 
   link(socket: number): PacketLink {

@@ -12,7 +12,7 @@ import type { SessionId } from "../../../spec/vocabulary.ts";
 import type { ClientOptions } from "../../client/connect.ts";
 import { parseConnectString } from "../../client/connection/connect-string.ts";
 import { ConnectionCore } from "../../client/connection/connection-core.ts";
-import { frame } from "../../client/connection/frame.ts";
+import { frame } from "../../client/connection/request.ts";
 import { type ClientIoEffect, type ClientSocketId, formatAddress } from "../../client/io.ts";
 import type { Stat } from "../../client/replies.ts";
 import type { SessionState } from "../../client/watches.ts";

@@ -1,5 +1,7 @@
-/** A cable between two servers, which can be unplugged and plugged in again. */
-import type { Point } from "./stage.tsx";
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
 
 export interface CableProps {
   readonly between: readonly [number, number];

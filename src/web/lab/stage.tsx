@@ -1,5 +1,5 @@
 /** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
-import { Cable, type CableProps } from "./cable.tsx";
+import { Cable, type CableProps, type Point } from "./cable.tsx";
 import type { Message } from "./messages.ts";
 import { type Condition, conditionOf } from "./server-status.ts";
 import { cableOf, type LabWorld, SHELL } from "./world.ts";
@@ -11,11 +11,6 @@ export interface StageProps {
   readonly named: boolean;
   select(server: number): void;
   toggleCable: CableProps["toggle"];
-}
-
-export interface Point {
-  readonly x: number;
-  readonly y: number;
 }
 
 const WIDTH = 680;

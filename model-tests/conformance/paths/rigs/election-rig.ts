@@ -1,6 +1,6 @@
 /** The election chart in a real ElectionRole: votes are sent and received as bytes on election channels. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ElectionContext, ElectionEvent } from "../../../../spec/election/election.machine.ts";
+import type { ElectionContext, ElectionEvent } from "../../../../spec/election/counting.ts";
 import {
   type Epoch,
   NO_ZXID,

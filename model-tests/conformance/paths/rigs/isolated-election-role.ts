@@ -4,7 +4,7 @@
 
 import { ChartRunners, type ChartRunnersOptions } from "../../../../src/common/charts/chart-runners.ts";
 import { MessageLog } from "../../../../src/common/telemetry/message-log.ts";
-import { membershipOf } from "../../../../src/server/config/config-quorum.ts";
+import { membershipOf } from "../../../../src/server/config/config.ts";
 import { ElectionPort, type ElectionPortOptions } from "../../../../src/server/replication/election/election-port.ts";
 import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";

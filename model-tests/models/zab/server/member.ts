@@ -12,10 +12,10 @@ import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import type { LeaderBroadcast, Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
-import type { Primary } from "../../../../src/server/replication/leader/primary.ts";
+import type { Leadership, Primary } from "../../../../src/server/replication/leader/primary.ts";
 import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
-import type { Peer } from "../../../../src/server/replication/peer.ts";
-import type { Leadership, RoleWorld } from "../../../../src/server/replication/role-world.ts";
+import type { Peer, RoleParts } from "../../../../src/server/replication/peer.ts";
+import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
 import type { WriteRequest } from "../../../../src/server/requests/upstream.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
@@ -225,7 +225,7 @@ export class Member {
 
   // --- the roles' world
 
-  #world(): RoleWorld {
+  #world(): RoleWorld<RoleParts> {
     const { members } = this;
     return {
       self: this.self,

@@ -6,7 +6,7 @@ import { assert } from "../../../../src/common/assert.ts";
 import type { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
 import type { SnapshotSlices } from "../../../../src/server/replication/leader/history-sender.ts";
 import type { SnapshotSink } from "../../../../src/server/replication/leader-connection.ts";
-import type { RoleState } from "../../../../src/server/replication/role-world.ts";
+import type { RoleState } from "../../../../src/server/replication/replica.ts";
 import type { StoredCharts } from "./chart-slot.ts";
 import type { Recovered } from "./model-disk.ts";
 import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";

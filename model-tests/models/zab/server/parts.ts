@@ -10,8 +10,7 @@ import { CommittedLog } from "../../../../src/server/replication/committed-log.t
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import { DecidingLists } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
-import { Peer } from "../../../../src/server/replication/peer.ts";
-import { ROLE_PARTS } from "../../../../src/server/replication/role-parts.ts";
+import { Peer, ROLE_PARTS } from "../../../../src/server/replication/peer.ts";
 import { Member } from "./member.ts";
 import { type Members, SameMembers } from "./members.ts";
 import { ModelDisk } from "./model-disk.ts";

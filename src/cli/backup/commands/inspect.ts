@@ -5,8 +5,8 @@ import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../..
 import { decodeTxn, type Txn, timeOfEntry } from "../../../common/protocol/txn.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { LogFile, SnapshotFile } from "../../../server/persistence/file-names.ts";
+import { nodesBelow } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
-import { nodesBelow } from "../../../server/tree/walk.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { aclText, dataText, describeTxn, NodeStory } from "../txn-text.ts";

@@ -1,36 +1,8 @@
 /** Keys of the AdminServer and of the metrics exporter. */
+
+import type { AdminSettings, AuditSettings } from "../settings.ts";
 import { type KeyRule, key, strict } from "./key-rule.ts";
 import { address, flag, integer, MEANS_OFF, MEANS_ON, port, text, words } from "./value-kinds.ts";
-
-export interface AdminSettings {
-  readonly adminEnabled: boolean;
-  readonly adminPort: number;
-  /** null: all addresses. */
-  readonly adminAddress: string | null;
-  /** Prefix of the commands' URLs, without a slash at the end. */
-  readonly adminCommandUrl: string;
-  readonly adminIdleTimeoutMs: number;
-  /** Whether the port accepts HTTPS in addition to HTTP, or alone, with the certificates of `ssl.quorum.*`. */
-  readonly adminPortUnification: boolean;
-  readonly adminForceHttps: boolean;
-  readonly adminNeedClientAuth: boolean;
-  /** Whether `/commands/snapshot` is enabled. */
-  readonly adminSnapshotEnabled: boolean;
-  /** Whether `/commands/restore` is enabled. */
-  readonly adminRestoreEnabled: boolean;
-  /** Minimum time in ms between two restores. */
-  readonly restoreIntervalMs: number;
-  /** Browsers that may connect as clients through the live page. "local": only those on this machine. */
-  readonly adminClients: "local" | "all" | "none";
-  /** URLs of the ensemble's AdminServers: their host names are accepted, and their pages may use this server. */
-  readonly adminOrigins: readonly string[];
-  /** Java class name, as in Apache's configurations. The name of a Prometheus provider enables the exporter. */
-  readonly metricsProviderClass: string | null;
-  readonly metricsHttpPort: number;
-  readonly metricsHttpHost: string | null;
-  /** Whether to export memory, CPU and event loop metrics of the process. */
-  readonly metricsExportProcess: boolean;
-}
 
 export const ADMIN_DEFAULTS: AdminSettings = {
   adminEnabled: true,
@@ -92,4 +64,15 @@ export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["metricsProvider.httpPort", key("metricsHttpPort", port)],
   ["metricsProvider.httpHost", key("metricsHttpHost", address)],
   ["metricsProvider.exportJvmInfo", key("metricsExportProcess", flag)],
+];
+
+// Keys of the audit log.
+
+export const AUDIT_DEFAULTS: AuditSettings = { auditEnabled: false, auditFile: null, auditFormat: "text" };
+
+export const AUDIT_KEYS: readonly (readonly [string, KeyRule])[] = [
+  ["audit.enable", strict(key("auditEnabled", flag, true), MEANS_OFF)],
+  // In Apache ZooKeeper, these are settings of the logging framework.
+  ["zoetrope.auditFile", key("auditFile", text("a file"))],
+  ["zoetrope.auditFormat", key("auditFormat", words("text or json", { text: "text", json: "json" } as const))],
 ];

@@ -1,55 +1,9 @@
 /** Settings for client authentication. */
 import type { HashAlgorithm } from "../../../common/io/cryptography.ts";
+import type { AuthSettings } from "../settings.ts";
 import { type NameRules, parseNameRules } from "./auth-to-local.ts";
 import { type KeyRule, key, strict } from "./key-rule.ts";
 import { digest, flag, MEANS_OFF, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
-
-export interface AuthSettings {
-  /** Whether clients can log in with a user name and a password (`DigestAuthenticationProvider.enabled`). */
-  readonly digestLogins: boolean;
-  /**
-   * Hash of user and password. It must be the same on all servers, because ACLs contain the result
-   * (`DigestAuthenticationProvider.digestAlg`).
-   */
-  readonly digestAlgorithm: HashAlgorithm;
-  /** Ids (`user:<base64 of the hash of user:password>`) that bypass all ACLs, separated by commas; null: none. */
-  readonly superDigest: string | null;
-  /** `ensembleAuthName`; null if neither it nor its provider is set. */
-  readonly ensembleNames: readonly string[] | null;
-  /** Certificate subject of the client that bypasses all ACLs; null: none. */
-  readonly x509SuperUser: string | null;
-  /** `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting `enforcedAuthSchemes`. */
-  readonly enforceAuth: boolean;
-  readonly enforceAuthSchemes: readonly string[];
-  readonly sessionRequireClientSaslAuth: boolean;
-  /** Whether a client whose SASL login failed may continue without that identity. */
-  readonly allowSaslFailedClients: boolean;
-  /** File named by Java's `java.security.auth.login.config`: users for SASL logins, and this server's own login. */
-  readonly jaasFile: string | null;
-  /** Section of that file with the client users. */
-  readonly saslServerSection: string;
-  /** File with a line `user=password` for each client user, instead of a JAAS file. */
-  readonly saslUsersFile: string | null;
-  /** File with the secret from which the passwords of sessions are derived. */
-  readonly sessionSecretFile: string | null;
-  /** SASL users that bypass all ACLs. */
-  readonly saslSuperUsers: readonly string[];
-  /** Password of the SASL user "super". */
-  readonly saslSuperPassword: string | null;
-  /** File with the default realm; null: /etc/krb5.conf. */
-  readonly krb5File: string | null;
-  /** Rules for the names of Kerberos principals; null: the default ones. */
-  readonly kerberosNameRules: NameRules | null;
-  /** Whether the identity of `name/host@REALM` lacks `/host` or `@REALM`. */
-  readonly kerberosRemovesHost: boolean;
-  readonly kerberosRemovesRealm: boolean;
-  /** Whether servers log in to each other, and which side requires it. */
-  readonly quorumAuthEnabled: boolean;
-  readonly quorumLearnerRequiresSasl: boolean;
-  readonly quorumServerRequiresSasl: boolean;
-  readonly quorumLearnerSection: string;
-  readonly quorumServerSection: string;
-}
 
 export const AUTH_DEFAULTS: AuthSettings = {
   digestLogins: true,

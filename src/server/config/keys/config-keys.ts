@@ -1,16 +1,9 @@
-/**
- * Every zoo.cfg key that this server supports, as data: the setting it changes, its default and its valid values. Keys
- * marked `property` are Java system properties in Apache ZooKeeper, so they can also be written with the prefix
- * `zookeeper.`.
- */
-import type { LearnerKind } from "../../../../spec/vocabulary.ts";
-import { ADMIN_DEFAULTS, ADMIN_KEYS, type AdminSettings } from "./admin-keys.ts";
-import { AUDIT_DEFAULTS, AUDIT_KEYS, type AuditSettings } from "./audit-keys.ts";
-import { AUTH_DEFAULTS, AUTH_KEYS, type AuthSettings, repeatableAuthRule } from "./auth-keys.ts";
-import { BUDGET_DEFAULTS, BUDGET_KEYS, type BudgetSettings } from "./budget-keys.ts";
+import type { Settings } from "../settings.ts";
+import { ADMIN_DEFAULTS, ADMIN_KEYS, AUDIT_DEFAULTS, AUDIT_KEYS } from "./admin-keys.ts";
+import { AUTH_DEFAULTS, AUTH_KEYS, repeatableAuthRule } from "./auth-keys.ts";
 import { type KeyRule, key } from "./key-rule.ts";
-import { LIMIT_DEFAULTS, LIMIT_KEYS, type LimitSettings } from "./limit-keys.ts";
-import { TLS_DEFAULTS, TLS_KEYS, type TransportSettings } from "./tls-keys.ts";
+import { BUDGET_DEFAULTS, BUDGET_KEYS, LIMIT_DEFAULTS, LIMIT_KEYS } from "./limit-keys.ts";
+import { TLS_DEFAULTS, TLS_KEYS } from "./tls-keys.ts";
 import {
   address,
   bytes,
@@ -26,86 +19,6 @@ import {
   words,
   yesNo,
 } from "./value-kinds.ts";
-
-/**
- * Settings with a single key each; config.ts adds the server.N, group.N and weight.N lines. Times in ms, sizes in
- * bytes.
- */
-export interface Settings
-  extends AdminSettings,
-    AuditSettings,
-    AuthSettings,
-    BudgetSettings,
-    LimitSettings,
-    TransportSettings {
-  readonly tickTimeMs: number;
-  readonly initLimitTicks: number | null;
-  readonly syncLimitTicks: number | null;
-  readonly connectToLearnerMasterLimitTicks: number | null;
-  readonly dataDir: string | null;
-  readonly dataLogDir: string | null;
-  /** File with the server list, if it is not in zoo.cfg. */
-  readonly dynamicConfigFile: string | null;
-  /** null: no client port is opened, unless the server's own `server.N` line has one. */
-  readonly clientPort: number | null;
-  /** null: all addresses. */
-  readonly clientPortAddress: string | null;
-  readonly clientPortListenBacklog: number;
-  /** null: the role comes from the server list. */
-  readonly peerTypeSet: LearnerKind | null;
-  /** null: 2 ticks, 20 ticks. */
-  readonly minSessionTimeoutSet: number | null;
-  readonly maxSessionTimeoutSet: number | null;
-  readonly electionAlg: number;
-  readonly electionPortBindRetry: number;
-  readonly cnxTimeoutMs: number;
-  readonly quorumListenOnAllIps: boolean;
-  /** Whether server lines may have several addresses. */
-  readonly multiAddressEnabled: boolean;
-  /** Port on which followers serve observers, the same on all servers; null: observers learn from the leader. */
-  readonly observerMasterPort: number | null;
-  /** An observer waits for random times up to these before it looks for a leader again, and before it connects. */
-  readonly observerElectionDelayMs: number;
-  readonly observerReconnectDelayMs: number;
-  /** Whether an address that does not answer within the time below is given up if the server has others. */
-  readonly addressCheckEnabled: boolean;
-  readonly addressCheckTimeoutMs: number;
-  readonly standaloneEnabled: boolean;
-  readonly reconfigEnabled: boolean;
-  readonly readOnlyModeEnabled: boolean;
-  readonly localSessionsEnabled: boolean;
-  readonly localSessionsUpgradingEnabled: boolean;
-  readonly leaderServes: boolean;
-  /** Whether this server logs its txns; only an observer may do without. */
-  readonly syncEnabled: boolean;
-  readonly snapCount: number;
-  readonly preAllocSizeBytes: number;
-  readonly commitLogCount: number;
-  readonly forceSync: boolean;
-  readonly fsyncWarningThresholdMs: number;
-  readonly snapRetainCountSet: number;
-  /**
-   * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a file `initialize`.
-   */
-  readonly autoCreate: boolean;
-  /** Whether logs without any snapshot are replayed onto an empty tree, as after an upgrade from ZooKeeper 3.4. */
-  readonly trustEmptySnapshot: boolean;
-  /** 0 = no automatic purge. */
-  readonly purgeIntervalHours: number;
-  readonly fourLetterWordWhitelist: readonly string[];
-  readonly juteMaxBuffer: number;
-  /** Bytes by which a txn may exceed juteMaxBuffer; null: the same size again. */
-  readonly juteMaxBufferExtra: number | null;
-  readonly enforceQuota: boolean;
-  readonly extendedTypesEnabled: boolean;
-  readonly digestEnabled: boolean;
-  readonly skipAcl: boolean;
-  readonly containerCheckIntervalMs: number;
-  /** File to which a trace for `npm run check:traces` is appended; null: no trace. */
-  readonly traceFile: string | null;
-}
-
-export type MutableSettings = { -readonly [K in keyof Settings]: Settings[K] };
 
 export const DEFAULTS: Settings = {
   ...AUTH_DEFAULTS,

@@ -1,5 +1,5 @@
 /** Rules that turn keys of zoo.cfg into settings. */
-import type { MutableSettings, Settings } from "./config-keys.ts";
+import type { MutableSettings, Settings } from "../settings.ts";
 import type { ValueKind } from "./value-kinds.ts";
 
 /** Result for a value: accepted, wrong (the start stops), or replaced by the value that the text describes. */

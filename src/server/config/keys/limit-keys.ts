@@ -1,47 +1,8 @@
 /** Limits for clients, named as in Apache ZooKeeper. 0 = no limit, unless stated otherwise. */
+
+import type { BudgetSettings, ConnectionThrottleSettings, LimitSettings } from "../settings.ts";
 import { type KeyRule, key } from "./key-rule.ts";
 import { flag, integer, integerFrom, ratio } from "./value-kinds.ts";
-
-export interface LimitSettings extends ConnectionThrottleSettings {
-  /** Maximum number of connections from one address. */
-  readonly maxClientCnxns: number;
-  /** Maximum number of connections. */
-  readonly maxCnxns: number;
-  /** Time in ms after which a connection without a session is closed. */
-  readonly sessionlessTimeoutMs: number;
-  /**
-   * Above this number of requests in progress, the server stops reading from connections that have some in progress.
-   */
-  readonly globalOutstandingLimit: number;
-  /** From this number of requests in progress, the server stops reading from all connections. */
-  readonly requestThrottleMaxRequests: number;
-  /** Requests that waited longer than this, in ms, before they could begin are refused. */
-  readonly throttledOpWaitTimeMs: number;
-  /** Size in bytes above which a request counts as large; -1: none does. */
-  readonly largeRequestThresholdBytes: number;
-  /** Maximum total size in bytes of large requests that are being received. */
-  readonly largeRequestMaxBytes: number;
-}
-
-/** New connections take tokens, which are refilled over time (BlueThrottle). */
-export interface ConnectionThrottleSettings {
-  /** Maximum number of tokens; 0: no throttling. */
-  readonly throttleTokens: number;
-  /** Number of tokens added per throttleFillTimeMs. */
-  readonly throttleFillCount: number;
-  readonly throttleFillTimeMs: number;
-  /** Interval at which the probability of a random refusal is adapted; -1: no random refusals. */
-  readonly throttleFreezeTimeMs: number;
-  readonly throttleDropIncrease: number;
-  readonly throttleDropDecrease: number;
-  /** The probability decreases while at most this fraction of the tokens is used. */
-  readonly throttleDecreaseRatio: number;
-  /** Whether each kind of session takes a different number of tokens; otherwise each takes one. */
-  readonly throttleWeighted: boolean;
-  readonly globalSessionWeight: number;
-  readonly renewSessionWeight: number;
-  readonly localSessionWeight: number;
-}
 
 const THROTTLE_DEFAULTS: ConnectionThrottleSettings = {
   throttleTokens: 0,
@@ -92,4 +53,28 @@ export const LIMIT_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["connection_throttle_global_session_weight", key("globalSessionWeight", integer(1, "tokens"), true)],
   ["connection_throttle_renew_session_weight", key("renewSessionWeight", integer(1, "tokens"), true)],
   ["connection_throttle_local_session_weight", key("localSessionWeight", integer(1, "tokens"), true)],
+];
+
+// Memory limits for clients and learners. Not keys of Apache ZooKeeper, hence the prefix.
+
+const MIB = 2 ** 20;
+/** A learner sends a client's identities with each write, and a leader accepts no packet with many more. */
+const MOST_IDENTITIES = 60_000;
+
+export const BUDGET_DEFAULTS: BudgetSettings = {
+  clientMemoryBytes: 512 * MIB,
+  watchMemoryBytes: 64 * MIB,
+  maxIdentities: 256,
+  maxListBytes: 128 * MIB,
+  maxEphemeralBytes: 32 * MIB,
+  learnerMemoryBytes: 512 * MIB,
+};
+
+export const BUDGET_KEYS: readonly (readonly [string, KeyRule])[] = [
+  ["zoetrope.clientMemory", key("clientMemoryBytes", integerFrom(MIB, "bytes"))],
+  ["zoetrope.watchMemory", key("watchMemoryBytes", integerFrom(MIB, "bytes"))],
+  ["zoetrope.maxIdentities", key("maxIdentities", integer(1, "identities", MOST_IDENTITIES))],
+  ["zoetrope.maxListBytes", key("maxListBytes", integerFrom(MIB, "bytes"))],
+  ["zoetrope.maxEphemeralBytes", key("maxEphemeralBytes", integerFrom(1024, "bytes"))],
+  ["zoetrope.learnerMemory", key("learnerMemoryBytes", integerFrom(16 * MIB, "bytes"))],
 ];

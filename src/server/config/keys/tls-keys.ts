@@ -1,55 +1,8 @@
 /** Settings for encrypted connections: `ssl.*` for clients, `ssl.quorum.*` between servers, and which ports use TLS. */
-import type { KeyRule } from "./key-rule.ts";
-import { key } from "./key-rule.ts";
+
+import type { ClientAuth, StoreType, TlsSettings, TransportSettings } from "../settings.ts";
+import { type KeyRule, key } from "./key-rule.ts";
 import { address, flag, integer, portOrNone, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
-
-export type StoreType = "PEM" | "PKCS12" | "JKS";
-export type ClientAuth = "none" | "want" | "need";
-
-/** Certificates and rules, either for clients or between servers. */
-export interface TlsSettings {
-  readonly keyStoreLocation: string | null;
-  readonly keyStorePassword: string | null;
-  /** File with the password; it has precedence over `keyStorePassword`. */
-  readonly keyStorePasswordPath: string | null;
-  /** null: detected from the file's name or content. */
-  readonly keyStoreType: StoreType | null;
-  readonly trustStoreLocation: string | null;
-  readonly trustStorePassword: string | null;
-  readonly trustStorePasswordPath: string | null;
-  readonly trustStoreType: StoreType | null;
-  /** Used if `enabledProtocols` is null; null: TLSv1.2 and TLSv1.3. */
-  readonly protocol: string | null;
-  readonly enabledProtocols: readonly string[] | null;
-  /** JSSE or OpenSSL names; null: Node's default. */
-  readonly cipherSuites: readonly string[] | null;
-  readonly clientAuth: ClientAuth;
-  /** Whether the connecting side checks that the certificate belongs to the host it connected to. */
-  readonly hostnameVerification: boolean;
-  /** Whether the accepting side checks it as well; null: only between servers. */
-  readonly clientHostnameVerification: boolean | null;
-  /** Whether the accepting side may ask DNS for that check; otherwise the certificate must name the peer's address. */
-  readonly allowReverseDnsLookup: boolean;
-  /** Whether to check certificates against the revocation lists in the trust store's file and in `crlLocation`. */
-  readonly crl: boolean;
-  readonly crlLocation: string | null;
-  /** Time in ms that a port for both TLS and plain connections waits for the first bytes. */
-  readonly detectionTimeoutMs: number;
-}
-
-export interface TransportSettings {
-  /** null: there is no separate port for TLS. */
-  readonly secureClientPort: number | null;
-  readonly secureClientPortAddress: string | null;
-  /** Whether `clientPort` accepts both TLS and plain connections. */
-  readonly clientPortUnification: boolean;
-  /** Whether servers connect to each other with TLS. They accept nothing else unless `portUnification` is set. */
-  readonly sslQuorum: boolean;
-  /** Whether the ports between servers accept both TLS and plain connections. */
-  readonly portUnification: boolean;
-  readonly clientTls: TlsSettings;
-  readonly quorumTls: TlsSettings;
-}
 
 const DEFAULT_TLS: TlsSettings = {
   keyStoreLocation: null,

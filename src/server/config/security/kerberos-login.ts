@@ -1,9 +1,9 @@
 /** Reads a service's Kerberos keys, as named by the entry for Krb5LoginModule in a JAAS file. */
 
-import type { ReadFile } from "../config.ts";
 import { ConfigError } from "../config-error.ts";
 import { type NameRules, parseNameRules } from "../keys/auth-to-local.ts";
-import type { Settings } from "../keys/config-keys.ts";
+import type { ReadFile } from "../properties.ts";
+import type { Settings } from "../settings.ts";
 import type { LoginModule } from "./jaas-file.ts";
 import { Keytab } from "./keytab.ts";
 

@@ -1,9 +1,8 @@
 /** Reads the SASL users from the files named by the settings. */
 
-import type { ReadFile } from "../config.ts";
 import { ConfigError, type Place } from "../config-error.ts";
-import type { Settings } from "../keys/config-keys.ts";
-import { parseProperties } from "../properties.ts";
+import { parseProperties, type ReadFile } from "../properties.ts";
+import type { Settings } from "../settings.ts";
 import { JaasError, type LoginModule, parseJaasFile } from "./jaas-file.ts";
 import { type KerberosLogin, readKerberosLogin } from "./kerberos-login.ts";
 

@@ -15,7 +15,7 @@ import type { PeerFunctions } from "../peer-chart.ts";
 import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
 import type { LeaderView, SyncedLearnerView } from "./leader-view.ts";
 import type { HandlersLeader, LearnerHandler } from "./learner-handler.ts";
-import { type Learner, LearnerMaster } from "./learner-master.ts";
+import { type Learner, LearnerMaster, type MasterParts } from "./learner-master.ts";
 import type { Primary } from "./primary.ts";
 
 /** State of the role between two steps, without the charts of its learners; stored by the model checker. */
@@ -24,7 +24,7 @@ export interface LeaderState {
   readonly broadcast: LeaderBroadcastState | null;
 }
 
-export class LeaderRole extends LearnerMaster {
+export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBroadcast: typeof LeaderBroadcast }> {
   readonly recordsMoves = true;
   readonly #reader = new JuteReader(Buffer.alloc(0));
   /**

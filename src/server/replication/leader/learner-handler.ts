@@ -19,9 +19,18 @@ import {
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../packet-link.ts";
-import type { PeerFunctions } from "../peer-chart.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
 import type { RoleWorld } from "../role-world.ts";
+
+/** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
+export interface LearnerFunctions {
+  ACK(learner: LearnerHandler, zxid: Zxid): void;
+  REQUEST(learner: LearnerHandler, packet: QuorumPacket): void;
+  LEARNER_PING(learner: LearnerHandler, packet: QuorumPacket): void;
+  LEARNER_REVALIDATE(learner: LearnerHandler, packet: QuorumPacket): void;
+  LEARNER_CAUGHT_UP(learner: LearnerHandler): void;
+}
+
 import type { ForwardingLink } from "./leader-broadcast.ts";
 import type { PingedLink } from "./leadership-proof.ts";
 
@@ -45,7 +54,7 @@ export interface HandlersLeader {
   /** Sends the txns that the learner lacks and registers it for live packets; ends with HISTORY_SENT. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void;
   /** Functions for the packets of a served learner in the peer chart's present state. */
-  readonly hot: HotFunctions<PeerFunctions>;
+  readonly hot: HotFunctions<LearnerFunctions>;
 }
 
 /** The chart's hot events: packets of a served learner. */

@@ -15,6 +15,11 @@ import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";
 import type { HandlersLeader, Introduction, LearnerHandler } from "./learner-handler.ts";
 
+export interface MasterParts {
+  readonly LearnerHandler: typeof LearnerHandler;
+  readonly HistorySender: typeof HistorySender;
+}
+
 export interface Learner {
   readonly handler: LearnerHandler;
   sender: HistorySender | null;
@@ -22,14 +27,14 @@ export interface Learner {
   forwarded: boolean;
 }
 
-export abstract class LearnerMaster implements HandlersLeader {
-  protected readonly world: RoleWorld;
+export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> implements HandlersLeader {
+  protected readonly world: RoleWorld<Parts>;
   protected readonly chart: PeerChart;
   /** By the socket of the link. */
   readonly #learners = new Map<number, Learner>();
   readonly #admission: LearnerAdmission;
 
-  constructor(world: RoleWorld, chart: PeerChart) {
+  constructor(world: RoleWorld<Parts>, chart: PeerChart) {
     this.world = world;
     this.chart = chart;
     this.#admission = new LearnerAdmission({

@@ -14,18 +14,27 @@ import {
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../common/protocol/session-move.ts";
+import { MOVE_CXID } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ClientService } from "../../requests/client-service.ts";
-import type { ServingConfig } from "../../requests/serving-config.ts";
+import type { ServingConfig } from "../../requests/serving-options.ts";
 import type { Upstream, WriteRequest } from "../../requests/upstream.ts";
 import { Prepare, type Reconfigure } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
-import type { Leadership } from "../role-world.ts";
 import { allowedRemovals, removable } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
-import { LeadershipProof } from "./leadership-proof.ts";
+import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
+
+/** What a primary needs to know about its role. */
+export interface Leadership {
+  readonly mode: "leader" | "standalone";
+  /** Synchronized voters, which must confirm that this server still leads before a sync is answered. */
+  voters(): Iterable<PingedLink>;
+  ping(link: PingedLink): void;
+  /** No zxid is left in this epoch, so a new one is needed. */
+  exhausted(): void;
+}
 
 export interface PrimaryOptions {
   readonly self: ServerId;

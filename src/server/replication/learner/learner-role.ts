@@ -17,6 +17,7 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import type { MasterParts } from "../leader/learner-master.ts";
 import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";
@@ -24,6 +25,11 @@ import type { PeerChart } from "../peer-chart.ts";
 import type { RoleWorld } from "../role-world.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
 import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
+
+interface LearnerParts extends MasterParts {
+  readonly LearnerHistory: typeof LearnerHistory;
+  readonly LearnerBroadcast: typeof LearnerBroadcast;
+}
 
 /** State of the role between two steps, as stored by the model checker. */
 export interface LearnerState {
@@ -35,7 +41,7 @@ export interface LearnerState {
 export class LearnerRole implements Upstream {
   readonly serverId: ServerId;
   readonly connection: LeaderConnection;
-  protected readonly world: RoleWorld;
+  protected readonly world: RoleWorld<LearnerParts>;
   protected readonly chart: PeerChart;
   readonly #writer = new JuteWriter(4096);
   /** Exists from the leader's synchronization plan until this server serves. */
@@ -47,7 +53,7 @@ export class LearnerRole implements Upstream {
   /** The server list in the leader's NEWLEADER. */
   #listOfEpoch = "";
 
-  constructor(link: PacketLink, world: RoleWorld, chart: PeerChart) {
+  constructor(link: PacketLink, world: RoleWorld<LearnerParts>, chart: PeerChart) {
     this.world = world;
     this.chart = chart;
     this.serverId = world.self;

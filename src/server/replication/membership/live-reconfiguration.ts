@@ -5,6 +5,8 @@
  * has edited the configured one;
  * `src/server/replication/membership/joint-configuration.ts` handles changes that were interrupted by a crash.
  */
+
+import type { ElectionEvent } from "../../../../spec/election/counting.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { type Epoch, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
@@ -20,10 +22,10 @@ import {
 import { type ReconfigAsk, type Refusal, reconfigured } from "../../config/ensemble/reconfiguration.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { Database } from "../../tree/database.ts";
-import type { ElectionRole } from "../election/election-role.ts";
 import type { PrimaryOptions } from "../leader/primary.ts";
 import type { OwnPorts } from "../own-ports.ts";
-import type { PeerChart, Roles } from "../peer-chart.ts";
+import type { Roles } from "../peer.ts";
+import type { PeerChart } from "../peer-chart.ts";
 import type { Replica } from "../replica.ts";
 import type { RoleMembership } from "../role-world.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
@@ -48,7 +50,7 @@ export interface LiveReconfigurationOptions {
     /** The list in the last change that is logged here and not applied yet, or null. */
     readonly uncommittedList: string | null;
     /** null on a standalone server, and in models without elections. */
-    readonly election: Pick<ElectionRole, "chart"> | null;
+    readonly election: { readonly chart: { send(event: ElectionEvent): void } } | null;
   };
   readonly timer: (id: string, delayMs: number) => void;
 }

@@ -10,8 +10,15 @@ import { PacketType, type QuorumPacket } from "../../../common/protocol/quorum/q
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
-import type { LearnerRole } from "../learner/learner-role.ts";
+import type { LeaderConnection } from "../leader-connection.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
+
+/** The follower that serves the observers. */
+interface Follower {
+  readonly connection: LeaderConnection;
+  readonly leadersText: string;
+  report(sessions: Buffer | null): void;
+}
 
 /** Session id, request number and type of a forwarded request. */
 const REQUEST_HEAD_BYTES = 16;
@@ -19,7 +26,7 @@ const REQUEST_HEAD_BYTES = 16;
 const SESSION_BYTES = 12;
 
 export class ObserverMaster extends LearnerMaster {
-  readonly #follower: LearnerRole;
+  readonly #follower: Follower;
   /** Replaced instead of modified, because it is iterated for every commit. */
   #forwarded: readonly LearnerHandler[] = [];
   /**
@@ -41,7 +48,7 @@ export class ObserverMaster extends LearnerMaster {
     LEARNER_REVALIDATE: (handler, packet) => this.#revalidate(handler, packet),
   };
 
-  constructor(follower: LearnerRole, ...args: ConstructorParameters<typeof LearnerMaster>) {
+  constructor(follower: Follower, ...args: ConstructorParameters<typeof LearnerMaster>) {
     super(...args);
     this.#follower = follower;
     this.world.links.listen("observerMaster");

@@ -6,10 +6,17 @@ import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
 import type { AuthExchange } from "../../auth/auth-exchange.ts";
-import type { AuditedCaller } from "../audit.ts";
 import { connectionTable, isPaused } from "./connection-table.ts";
 import { type Outbox, SLAB_BYTES } from "./outbox.ts";
 import { type PendingRequest, RequestQueue } from "./request-queue.ts";
+
+/** A client's fields in the audit log; cached with its connection until its next login. */
+export interface AuditedCaller {
+  readonly session: string;
+  readonly user: string;
+  readonly ip: string;
+  readonly ids: readonly Id[];
+}
 
 /** Number of unsent bytes above which a connection is paused. */
 export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
@@ -92,7 +99,7 @@ export class ClientConnection {
   /** The last list of children in the unsent output that other connections may have too. */
   sharedList: Buffer | null = null;
 
-  readonly #outbox: Outbox;
+  readonly #outbox: Outbox<ClientConnection>;
   #writer: JuteWriter | null = null;
   /** Full slabs of this turn with their numbers of bytes; null if there are none, which is the normal case. */
   #chunks: Buffer[] | null = null;
@@ -114,7 +121,7 @@ export class ClientConnection {
     remote: RemoteAddress,
     identities: readonly Id[],
     maxFrame: number,
-    outbox: Outbox,
+    outbox: Outbox<ClientConnection>,
     environment: Pick<Environment, "monotonicMs" | "wallMs">,
   ) {
     this.socket = socket;

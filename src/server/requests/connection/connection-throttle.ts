@@ -1,5 +1,5 @@
 import type { Environment } from "../../../common/io/environment.ts";
-import type { ConnectionThrottleSettings } from "../../config/keys/limit-keys.ts";
+import type { ConnectionThrottleSettings } from "../../config/settings.ts";
 
 const WEIGHTS = { new: "globalSessionWeight", local: "localSessionWeight", renewed: "renewSessionWeight" } as const;
 

@@ -30,7 +30,7 @@ export class Connections {
   readonly all = new Map<SocketId, ClientConnection>();
   /** The connection of each session that is served or requested here. */
   readonly bySession = new Map<SessionId, ClientConnection>();
-  readonly outbox = new Outbox();
+  readonly outbox = new Outbox<ClientConnection>();
   /** Connections whose output was held back. */
   #written: ClientConnection[] = [];
   readonly #perHost = new Map<string, number>();

@@ -1,6 +1,5 @@
 import { SlabPool } from "../../../common/io/slab.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import type { ClientConnection } from "./client-connection.ts";
 
 /** Bytes of a writer's slab. A writer that is nearly full is emptied into a chunk before it would grow. */
 export const SLAB_BYTES = 65_536;
@@ -18,13 +17,13 @@ const WRITERS_KEPT = 1024;
  * common watch). Beyond a certain number they therefore get small slabs: ten thousand of normal size would take more
  * than half a gigabyte.
  */
-export class Outbox {
+export class Outbox<Connection> {
   /** All connections that a writer was lent to since the list was last emptied. */
-  readonly dirty: ClientConnection[] = [];
+  readonly dirty: Connection[] = [];
   readonly #large = new Lending(new SlabPool(SLAB_BYTES, SLABS_KEPT));
   readonly #small = new Lending(new SlabPool(SMALL_SLAB_BYTES, SMALL_SLABS_KEPT));
 
-  lend(to: ClientConnection): JuteWriter {
+  lend(to: Connection): JuteWriter {
     const kind = this.dirty.length < SLABS_KEPT ? this.#large : this.#small;
     this.dirty.push(to);
     return kind.idle.pop() ?? new JuteWriter(kind.slabs);

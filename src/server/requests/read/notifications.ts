@@ -7,7 +7,7 @@ import { checkAcl } from "../../tree/acl/acl.ts";
 import type { Database } from "../../tree/database.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { writeWatchEvent } from "../connection/reply.ts";
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 
 /** Events for changes that a client missed have no single txn as their cause. */
 const NO_CAUSE = -1;

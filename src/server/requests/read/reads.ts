@@ -7,6 +7,7 @@ import { AclRecord, GetEphemeralsRequest, SetWatches, SetWatches2 } from "../../
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { redactAcl } from "../../tree/acl/acl.ts";
+import { CLIENT_STAT_WORDS, type DataTree } from "../../tree/data-tree.ts";
 import type { Database } from "../../tree/database.ts";
 import { GROUP } from "../../tree/store/cache-warmer.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
@@ -15,9 +16,8 @@ import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/w
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 import { findMultiRead, MAX_MULTI_READ_BYTES } from "./answer-size.ts";
-import { endWithLongList } from "./long-list.ts";
 
 const OPEN_ACL_KEY = -1;
 
@@ -414,4 +414,25 @@ function selectionOf(type: number): WatchSelection | null {
     default:
       return null;
   }
+}
+
+/**
+ * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its length. The list, which
+ * may have megabytes, is not copied, so clients that ask for the same list share its memory.
+ */
+export function endWithLongList(
+  connection: ClientConnection,
+  start: number,
+  tree: DataTree,
+  node: Znode,
+  withStat: boolean,
+): number {
+  const writer = connection.output();
+  const list = tree.childList(node);
+  const length = writer.offset - start - 4 + list.length + (withStat ? CLIENT_STAT_WORDS * 4 : 0);
+  writer.patchInt(start, length);
+  connection.share(list, 0, list.length);
+  connection.sharedList = list;
+  if (withStat) tree.writeStat(connection.output(), node);
+  return length;
 }

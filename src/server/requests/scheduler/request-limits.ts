@@ -1,5 +1,5 @@
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
-import type { LimitSettings } from "../../config/keys/limit-keys.ts";
+import type { LimitSettings } from "../../config/settings.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { MOST_WAITING_BESIDE_OTHERS, WORK_OF_TURN } from "./cost.ts";
 

@@ -9,7 +9,7 @@ import type { Database } from "../../tree/database.ts";
 import { CONTAINER_OWNER, highHalf, isValidTtl, kindOfOwner, lowHalf, ttlOwner } from "../../tree/ephemeral-owner.ts";
 import { areLimits, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE } from "../../tree/store/znode-records.ts";
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
 
 export type CreateType =

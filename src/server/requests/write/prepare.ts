@@ -14,15 +14,22 @@ import {
   SetACLRequest,
   SetDataRequest,
 } from "../../../common/protocol/records.ts";
-import { MOVE_CXID } from "../../../common/protocol/session-move.ts";
-import { encodeTxn, makeTxn, type SubTxn, type Txn, type TxnBody, takeDataFrom } from "../../../common/protocol/txn.ts";
+import {
+  encodeTxn,
+  MOVE_CXID,
+  makeTxn,
+  type SubTxn,
+  type Txn,
+  type TxnBody,
+  takeDataFrom,
+} from "../../../common/protocol/txn.ts";
 import type { ReconfigAsk } from "../../config/ensemble/reconfiguration.ts";
 import type { SessionTracker } from "../../sessions/session-tracker.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
 import { CONFIG_PATH, type Database } from "../../tree/database.ts";
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 import type { WriteRequest } from "../upstream.ts";
-import { ChangeRecords } from "./change-records.ts";
-import { closingPaths } from "./closing-paths.ts";
+import { ChangeRecords, type OwnedNodes } from "./change-records.ts";
 import { isEphemeral } from "./local-sessions.ts";
 import { PrepareChange } from "./prepare-change.ts";
 import { maxTxnBytes } from "./txn-size.ts";
@@ -308,4 +315,50 @@ function failedMulti(length: number, culprit: number, code: ErrorCode): SubTxn[]
     if (index === culprit) return { type: OpCode.error, err: code };
     return { type: OpCode.error, err: index < culprit ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY };
   });
+}
+
+const LENGTH_BYTES = 4;
+
+/**
+ * The paths listed in a closeSession txn. The servers that apply it delete these and all other nodes of the session, so
+ * a shorter list has the same result. The list is needed when a log is replayed over a fuzzy snapshot in which some
+ * nodes are already missing: the parent's pzxid must still be updated (ZOOKEEPER-3145), for which one child per parent
+ * is sufficient.
+ *
+ * Returns all paths if they fit into `maxBytes`; otherwise one child of each parent, then others while there is room.
+ * `pending`: nodes that are not in the tree yet.
+ */
+export function closingPaths(
+  tree: DataTree,
+  nodes: OwnedNodes,
+  pending: readonly string[],
+  maxBytes: number,
+): string[] {
+  const paths: string[] = [];
+  let left = maxBytes;
+  const fits = (pathBytes: number): boolean => {
+    const size = LENGTH_BYTES + pathBytes;
+    if (size > left) return false;
+    left -= size;
+    return true;
+  };
+  for (const node of nodes.oneOfEachParent) if (fits(tree.pathBytes(node))) paths.push(tree.path(node));
+  for (const path of oneOfEachParentFirst(pending)) if (fits(Buffer.byteLength(path))) paths.push(path);
+  for (const node of nodes.others) {
+    if (!fits(tree.pathBytes(node))) break;
+    paths.push(tree.path(node));
+  }
+  return paths;
+}
+
+function oneOfEachParentFirst(paths: readonly string[]): string[] {
+  const parents = new Set<string>();
+  const others: string[] = [];
+  const first = paths.filter((path) => {
+    const before = parents.size;
+    parents.add(path.slice(0, path.lastIndexOf("/")));
+    if (parents.size === before) others.push(path);
+    return parents.size > before;
+  });
+  return first.concat(others);
 }

@@ -8,7 +8,7 @@ import { decodeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
 import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;
 

@@ -3,7 +3,7 @@
  * jute.maxbuffer plus jute.maxbuffer.extrasize (BinaryInputArchive.checkLength), but it writes longer ones, and then
  * cannot start. Here the limit is enforced when a txn is created; reading has no limit.
  */
-import type { ServingConfig } from "../serving-config.ts";
+import type { ServingConfig } from "../serving-options.ts";
 
 const LEAST_EXTRA_BYTES = 1024;
 /** Minimum for the size limit of a learner's packets, because another server of the ensemble may have higher limits. */
