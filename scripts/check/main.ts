@@ -10,7 +10,7 @@ const TEST = "npx vitest run --maxWorkers=1";
 
 /** Shell commands by name. The long ones come early, so that both workers finish at about the same time. */
 const CHECKS: Readonly<Record<string, string>> = {
-  types: "npx tsc -p . && npx tsc -p src/web",
+  types: "npx tsc -p . && npx tsc -p src",
   lint: "npx biome check --error-on-warnings",
   models: "node build/model-tests/checker/main.js",
   mutants: "node build/model-tests/checker/main.js --mutants",

@@ -65,7 +65,7 @@ export async function builtPage({ name, title }: Page): Promise<string> {
     input: join(folder, "main.tsx"),
     cwd: inCheckout("."),
     platform: "browser",
-    tsconfig: join(WEB, "tsconfig.json"),
+    tsconfig: inCheckout("tsconfig.json"),
     plugins: [browserPlugin()],
     transform: { inject: { Buffer: [require.resolve("buffer/"), "Buffer"] } },
   });

@@ -1,0 +1,95 @@
+/** The frame of every generated page, and the style that the reports of the tools share. */
+// biome-ignore-all lint/security/noDangerouslySetInnerHtml: HTML has no escaping in style sheets and scripts.
+import type { ComponentChildren } from "preact";
+import { renderToString } from "preact-render-to-string";
+
+interface DocumentParts {
+  readonly title: string;
+  /** Style sheet and script are inserted as they are, so they must not contain data. Data belongs in the body. */
+  readonly style: string;
+  readonly script?: string;
+}
+
+/** A self-contained HTML file. */
+export function htmlDocument({ title, style, script }: DocumentParts, body?: ComponentChildren): string {
+  const html = renderToString(
+    <html lang="en">
+      <head>
+        <meta charset="utf-8" />
+        <meta name="viewport" content="width=device-width, initial-scale=1" />
+        <link rel="icon" href="data:," />
+        <title>{title}</title>
+        <style dangerouslySetInnerHTML={{ __html: style }} />
+      </head>
+      <body>
+        {body}
+        {script !== undefined && <script dangerouslySetInnerHTML={{ __html: script }} />}
+      </body>
+    </html>,
+  );
+  return `<!doctype html>\n${html}\n`;
+}
+
+export const REPORT_STYLE = `
+:root { --ink: #1f2933; --soft: #5f6c7b; --line: #e3e7ec; --paper: #f5f6f8; --card: #fff; --bad: #c0392b; --band: #f3c6bd; }
+* { box-sizing: border-box; }
+body { margin: 0; background: var(--paper); color: var(--ink); font: 15px/1.5 system-ui, "Segoe UI", "DejaVu Sans", sans-serif; }
+main { max-width: 1320px; margin: 0 auto; padding: 24px 32px 60px; }
+header, section { background: var(--card); margin-bottom: 18px; padding: 18px 24px; border-radius: 6px; box-shadow: 0 1px 3px #0001; }
+h1 { margin: 0; font-size: 26px; line-height: 1.25; }
+h2 { margin: 0 0 6px; font-size: 18px; }
+header p { margin: 6px 0 0; }
+section > p { margin: 4px 0 12px; color: var(--soft); max-width: 100ch; }
+table { border-collapse: collapse; width: 100%; font-size: 14px; font-variant-numeric: tabular-nums; }
+th { text-align: left; color: var(--soft); font-weight: 600; }
+th, td { padding: 5px 10px; vertical-align: top; }
+td { border-top: 1px solid var(--line); }
+.number { text-align: right; }
+figure { margin: 0 0 14px; }
+figcaption { font-weight: 600; font-size: 14px; }
+svg { display: block; max-width: 100%; height: auto; }
+svg.plot { color: var(--soft); font-family: inherit; font-size: 12px; }
+.columns { display: grid; grid-template-columns: 1fr 1fr; gap: 14px 32px; }
+@media (max-width: 900px) { .columns { grid-template-columns: 1fr; } main { padding: 12px; } }
+`;
+
+export function Section(props: { title: string; note?: string; children: ComponentChildren }) {
+  return (
+    <section>
+      <h2>{props.title}</h2>
+      {props.note !== undefined && <p>{props.note}</p>}
+      {props.children}
+    </section>
+  );
+}
+
+export interface TableRow {
+  readonly cells: readonly ComponentChildren[];
+  readonly class?: string;
+}
+
+/** `numbersFrom`: this column and those after it are aligned to the right. */
+export function Table(props: { head?: readonly string[]; rows: readonly TableRow[]; numbersFrom?: number }) {
+  const { head = [], rows, numbersFrom = Number.POSITIVE_INFINITY } = props;
+  const align = (column: number) => (column >= numbersFrom ? "number" : undefined);
+  return (
+    <table>
+      <thead>
+        <tr>
+          {head.map((name, column) => (
+            <th class={align(column)}>{name}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr class={row.class}>
+            {row.cells.map((cell, column) => (
+              <td class={align(column)}>{cell}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
