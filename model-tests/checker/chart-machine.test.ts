@@ -90,7 +90,7 @@ test("the interpreter runs once per pair, and untaken transitions are listed", (
   ]);
 });
 
-test("a state from another thread behaves like a local one", () => {
+test("a state that was made outside the interpreter behaves like one of its own", () => {
   const there = door();
   there.send({ type: "OPEN" });
   const here = new ChartMachine(doorMachine);

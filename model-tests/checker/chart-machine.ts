@@ -59,7 +59,7 @@ interface Beginning<TEffect> {
 
 export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly coverage: ChartCoverage;
-  /** Ids of states are ids in `parts.snapshots`, which must be one of the model's pools. */
+  /** Ids of states are ids in `parts.snapshots`. */
   readonly parts: LocalMachine<ChartState, EventFromLogic<M> | TimerFired, ChartOutput<TEffect>>;
   readonly #machine: M;
   readonly #table: HotTable;
@@ -67,7 +67,7 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly #beginnings = new Map<string, Beginning<TEffect>>();
   /** By id of the state. */
   readonly #configurations: Configuration[] = [];
-  /** The interpreter's own snapshots: of states that it has met here, not of those from another thread. */
+  /** The interpreter's own snapshots. Those of states that a model has made itself are resolved on first use. */
   readonly #snapshots = new WeakMap<ChartState, SnapshotFrom<M>>();
 
   constructor(machine: M) {

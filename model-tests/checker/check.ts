@@ -1,4 +1,4 @@
-/** A model with its bounds and expected results, identified by name on the command line and in worker threads. */
+/** A model with its bounds and expected results, identified by name on the command line. */
 
 import type { Model } from "./model.ts";
 

@@ -1,4 +1,4 @@
-/** All checks and mutants, by which the command line and the workers find them. New models must be added here. */
+/** All checks and mutants, by name. New models must be added here. */
 
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";

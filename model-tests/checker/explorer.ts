@@ -1,14 +1,12 @@
-/**
- * `explore(model)`: visits every reachable state of a model breadth first on one thread, so the first counterexample of
- * a property is a shortest one. `partitioned.ts` does the same with several threads.
- */
+/** Visits every reachable state of a model breadth first, so the first counterexample of a property is a shortest one. */
 
-import { unreachableGoals } from "./liveness.ts";
-import type { Model } from "./model.ts";
-import { type Report, reportOf } from "./report.ts";
-import { Shard } from "./shard.ts";
-import { NO_PARENT } from "./state-store.ts";
+import { Fingerprinter } from "./fingerprint.ts";
+import { EXEMPT, type RecordedGraph, unreachableGoals } from "./liveness.ts";
+import type { Model, StateProperty, Words } from "./model.ts";
+import type { Report } from "./report.ts";
+import { Ancestry, LevelQueue, NO_PARENT, NumberList } from "./state-store.ts";
 import { counterexampleAt } from "./trace.ts";
+import { VisitedSet } from "./visited-set.ts";
 
 export interface ExploreOptions {
   /** Whether states that differ only by a renaming of servers count as one. Default false. */
@@ -35,25 +33,20 @@ const SLICE = 8192;
 const PROGRESS_SECONDS = 5;
 
 export function explore<State>(model: Model<State>, options: ExploreOptions = {}): Report {
-  const { symmetry = false, keepGoing = false, maxStates, maxSeconds, maxDepth, onProgress } = options;
-  const recordGraph = model.properties.reachable.length > 0;
-  const shard = new Shard<State>(
-    model,
-    { index: 0, shards: 1, symmetry, keepGoing, maxStates: maxStates ?? Number.POSITIVE_INFINITY, recordGraph },
-    null,
-  );
+  const { symmetry = false, maxSeconds, maxDepth, onProgress } = options;
+  const search = new BreadthFirstSearch(model, options);
   const started = performance.now();
   const elapsed = () => (performance.now() - started) / 1000;
   let nextProgress = PROGRESS_SECONDS;
   let cut = false;
 
-  shard.seed();
-  while (!cut && !shard.halted && shard.advance() > 0) {
-    if (maxDepth !== undefined && shard.depth >= maxDepth) {
+  search.seed();
+  while (!cut && !search.halted && search.advance() > 0) {
+    if (maxDepth !== undefined && search.depth >= maxDepth) {
       cut = true;
       break;
     }
-    while (!shard.expand(SLICE)) {
+    while (!search.expand(SLICE)) {
       const seconds = elapsed();
       if (maxSeconds !== undefined && seconds > maxSeconds) {
         cut = true;
@@ -61,41 +54,206 @@ export function explore<State>(model: Model<State>, options: ExploreOptions = {}
       }
       if (onProgress !== undefined && seconds > nextProgress) {
         nextProgress = seconds + PROGRESS_SECONDS;
-        const { depth, distinct, generated, queue } = shard;
+        const { depth, distinct, generated, queue } = search;
         onProgress({ depth, distinct, generated, queue, seconds });
       }
     }
   }
 
-  const complete = !cut && !shard.halted;
-  const violations = shard.findings.map(({ property, kind, parent, ordinal }) =>
-    counterexampleAt(model, property, kind, [...ordinalsTo(shard, parent), ordinal]),
+  const complete = !cut && !search.halted;
+  const violations = search.findings.map(({ property, kind, parent, ordinal }) =>
+    counterexampleAt(model, property, kind, [...search.ancestry.ordinalsTo(parent), ordinal]),
   );
-  if (complete && shard.graph !== null) {
-    for (const { property, state } of unreachableGoals(model.properties.reachable, shard.graph, shard.distinct))
-      violations.push(counterexampleAt(model, property, "reachable", ordinalsTo(shard, state)));
+  if (complete && search.graph !== null) {
+    for (const { property, state } of unreachableGoals(model.properties.reachable, search.graph, search.distinct))
+      violations.push(counterexampleAt(model, property, "reachable", search.ancestry.ordinalsTo(state)));
   }
-  const tally = {
+  const seconds = elapsed();
+  return {
+    model: model.name,
     complete,
-    distinct: shard.distinct,
-    generated: shard.generated,
-    depth: shard.depth,
-    queue: complete ? 0 : shard.queue,
-    terminal: shard.terminal,
-    bytes: shard.bytes,
-    taken: [...shard.taken],
-    reached: shard.reached,
+    distinct: search.distinct,
+    generated: search.generated,
+    depth: search.depth,
+    queue: complete ? 0 : search.queue,
+    terminal: search.terminal,
+    bytes: search.bytes,
+    actions: model.actionKinds.map((name, kind) => ({ name, taken: search.taken[kind] ?? 0 })),
+    sometimes: model.properties.sometimes.map(({ name }, goal) => ({ name, reached: search.reached[goal] ?? false })),
     coverage: model.coverage?.() ?? null,
-    seconds: elapsed(),
-    workers: 1,
+    seconds,
+    statesPerSecond: Math.round(search.generated / Math.max(seconds, 0.001)),
     symmetry: symmetry && model.symmetry !== undefined,
+    violations,
   };
-  return reportOf(model, tally, violations);
 }
 
-/** The choices that lead to a state: the index of the initial state, then of each successor. Empty for NO_PARENT. */
-function ordinalsTo<State>(shard: Shard<State>, state: number): number[] {
-  const ordinals: number[] = [];
-  for (let at = state; at !== NO_PARENT; at = shard.ancestry.parent(at)) ordinals.push(shard.ancestry.ordinal(at));
-  return ordinals.reverse();
+/** Location of a violation: the `ordinal`-th successor of the state `parent`. */
+interface Finding {
+  readonly property: string;
+  readonly kind: "always" | "neverStep";
+  readonly parent: number;
+  readonly ordinal: number;
+}
+
+/** States are numbered in the order in which they are found and expanded, so a level is a range of numbers. */
+class BreadthFirstSearch<State> {
+  generated = 0;
+  /** Number of states without a successor. */
+  terminal = 0;
+  /** The last level with a state; initial states are on level 1. */
+  depth = 0;
+  halted = false;
+  readonly ancestry = new Ancestry();
+  readonly findings: Finding[] = [];
+  readonly taken: Float64Array;
+  readonly reached: boolean[];
+  readonly graph: RecordedGraph | null;
+
+  readonly #model: Model<State>;
+  readonly #keepGoing: boolean;
+  readonly #maxStates: number;
+  readonly #fingerprinter: Fingerprinter;
+  readonly #visited: VisitedSet;
+  #current: LevelQueue;
+  #next: LevelQueue;
+  #levelStart = 0;
+  #position = 0;
+
+  // The state being expanded. These are fields instead of arguments, so that callbacks are created only once.
+  readonly #words: Words;
+  #number = 0;
+  #ordinal = 0;
+  #before: State | undefined;
+  #after: State | undefined;
+  readonly #unreached: StateProperty<State>[];
+
+  constructor(model: Model<State>, options: ExploreOptions) {
+    const recordGraph = model.properties.reachable.length > 0;
+    this.#model = model;
+    this.#keepGoing = options.keepGoing ?? false;
+    this.#maxStates = options.maxStates ?? Number.POSITIVE_INFINITY;
+    this.#fingerprinter = new Fingerprinter(model.width, options.symmetry ? (model.symmetry ?? null) : null);
+    this.#visited = new VisitedSet(recordGraph);
+    this.#current = new LevelQueue(model.width);
+    this.#next = new LevelQueue(model.width);
+    this.#words = new Int32Array(model.width);
+    this.taken = new Float64Array(model.actionKinds.length);
+    this.reached = model.properties.sometimes.map(() => false);
+    this.#unreached = [...model.properties.sometimes];
+    this.graph = recordGraph ? { offsets: new NumberList(), targets: new NumberList(), goals: new NumberList() } : null;
+  }
+
+  get distinct(): number {
+    return this.#visited.size;
+  }
+
+  /** Number of states that were found but not expanded yet. */
+  get queue(): number {
+    return this.#current.size - this.#position + this.#next.size;
+  }
+
+  get bytes(): number {
+    return this.#visited.bytes + this.ancestry.bytes;
+  }
+
+  seed(): void {
+    this.#model.initial((words) => this.#admit(words, NO_PARENT, this.generated++));
+  }
+
+  /** Expands at most `budget` states of the present level; returns true when the level is done. */
+  expand(budget: number): boolean {
+    const end = Math.min(this.#current.size, this.#position + budget);
+    const watchSteps = this.#model.properties.neverStep.length > 0;
+    while (this.#position < end && !this.halted) {
+      this.#current.read(this.#position, this.#words);
+      this.#number = this.#levelStart + this.#position;
+      this.#ordinal = 0;
+      if (watchSteps) this.#before = this.#model.decode(this.#words, this.#before);
+      this.graph?.offsets.push(this.graph.targets.size);
+      this.#model.successors(this.#words, this.#emit);
+      if (this.#ordinal === 0) this.terminal += 1;
+      this.#position += 1;
+    }
+    return this.#position === this.#current.size || this.halted;
+  }
+
+  /** Starts the next level with the states found so far; returns their number. */
+  advance(): number {
+    const done = this.#current;
+    this.#levelStart += done.size;
+    this.#current = this.#next;
+    this.#next = done;
+    this.#next.clear(this.#current.size);
+    this.#position = 0;
+    if (this.#current.size > 0) this.depth += 1;
+    return this.#current.size;
+  }
+
+  readonly #emit = (words: Words, action: number): void => {
+    if (this.halted) return;
+    const ordinal = this.#ordinal++;
+    this.generated += 1;
+    this.#count(action);
+    if (this.#before !== undefined) this.#checkStep(words, action, ordinal);
+    const number = this.#admit(words, this.#number, ordinal);
+    if (this.graph !== null && this.#model.isFault?.(action) !== true) this.graph.targets.push(number);
+  };
+
+  #count(action: number): void {
+    const kind = this.#model.kindOf(action);
+    this.taken[kind] = (this.taken[kind] as number) + 1;
+  }
+
+  /** Adds the state if it is new; returns its number. */
+  #admit(words: Words, parent: number, ordinal: number): number {
+    this.#fingerprinter.of(words);
+    const { lo, hi } = this.#fingerprinter;
+    const number = this.ancestry.size;
+    const known = this.#visited.add(lo, hi, number);
+    if (known !== -1) return known;
+    this.ancestry.push(parent, ordinal);
+    this.#next.push(words);
+    this.#checkState(words, parent, ordinal);
+    if (this.#visited.size >= this.#maxStates) this.halted = true;
+    return number;
+  }
+
+  #checkState(words: Words, parent: number, ordinal: number): void {
+    const { always, reachable } = this.#model.properties;
+    const state = this.#model.decode(words, this.#after);
+    this.#after = state;
+    for (const property of always) {
+      if (!property.holds(state)) this.#found("always", property.name, parent, ordinal);
+    }
+    for (let i = this.#unreached.length - 1; i >= 0; i--) {
+      const goal = this.#unreached[i] as StateProperty<State>;
+      if (!goal.holds(state)) continue;
+      this.#unreached.splice(i, 1);
+      this.reached[this.#model.properties.sometimes.indexOf(goal)] = true;
+    }
+    if (this.graph !== null) {
+      let goals = 0;
+      for (let i = 0; i < reachable.length; i++) {
+        if (reachable[i]?.holds(state) === true) goals |= 1 << i;
+        if (reachable[i]?.applies?.(state) === false) goals |= EXEMPT << i;
+      }
+      this.graph.goals.push(goals);
+    }
+  }
+
+  #checkStep(words: Words, action: number, ordinal: number): void {
+    const after = this.#model.decode(words, this.#after);
+    this.#after = after;
+    for (const property of this.#model.properties.neverStep) {
+      if (property.happens(this.#before as State, after, action))
+        this.#found("neverStep", property.name, this.#number, ordinal);
+    }
+  }
+
+  #found(kind: Finding["kind"], property: string, parent: number, ordinal: number): void {
+    if (!this.#keepGoing) this.halted = true;
+    if (this.findings.some((finding) => finding.property === property)) return;
+    this.findings.push({ property, kind, parent, ordinal });
+  }
 }

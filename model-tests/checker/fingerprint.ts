@@ -4,7 +4,6 @@
  * probability is about n² / 2⁶⁵: 1 in 3,700 for 100 million states. The report contains it.
  */
 
-import type { InternPool } from "./intern-pool.ts";
 import type { Symmetry, Words } from "./model.ts";
 
 /** Murmur3's mixing steps, with different constants for the second half so that the halves are independent. */
@@ -30,8 +29,7 @@ function finish(hash: number): number {
   return h ^ (h >>> 16);
 }
 
-/** Stores the hash of a text in `lo[at]` and `hi[at]`. */
-export function hashText(text: string, lo: Int32Array, hi: Int32Array, at: number): void {
+export function hashText(text: string): [lo: number, hi: number] {
   let a = text.length;
   let b = ~text.length;
   for (let i = 0; i < text.length; i++) {
@@ -39,18 +37,13 @@ export function hashText(text: string, lo: Int32Array, hi: Int32Array, at: numbe
     a = mixLo(a, unit);
     b = mixHi(b, unit);
   }
-  lo[at] = finish(a);
-  hi[at] = finish(b);
+  return [finish(a), finish(b)];
 }
 
 /** A 64-bit hash of a text in text form, used in keys instead of long values. */
 export function hashOf(text: string): string {
-  hashText(text, HASH_LO, HASH_HI, 0);
-  return `${HASH_LO[0]}.${HASH_HI[0]}`;
+  return hashText(text).join(".");
 }
-
-const HASH_LO = new Int32Array(1);
-const HASH_HI = new Int32Array(1);
 
 /**
  * Computes the fingerprints of a model's states. `lo` and `hi` contain the last result, to avoid allocating an object
@@ -59,15 +52,15 @@ const HASH_HI = new Int32Array(1);
 export class Fingerprinter {
   lo = 0;
   hi = 0;
-  readonly #pools: readonly (InternPool<unknown> | null)[];
+  readonly #width: number;
   readonly #symmetry: Symmetry | null;
   readonly #permuted: Words;
   readonly #all: readonly number[];
 
-  constructor(pools: readonly (InternPool<unknown> | null)[], symmetry: Symmetry | null) {
-    this.#pools = pools;
+  constructor(width: number, symmetry: Symmetry | null) {
+    this.#width = width;
     this.#symmetry = symmetry;
-    this.#permuted = new Int32Array(pools.length);
+    this.#permuted = new Int32Array(width);
     this.#all = Array.from({ length: symmetry?.size ?? 1 }, (_, permutation) => permutation);
   }
 
@@ -95,14 +88,13 @@ export class Fingerprinter {
   }
 
   #hash(words: Words): void {
-    const pools = this.#pools;
+    const width = this.#width;
     let a = 0x2545f491;
     let b = 0x27220a95;
-    for (let i = 0; i < pools.length; i++) {
+    for (let i = 0; i < width; i++) {
       const word = words[i] as number;
-      const pool = pools[i] as InternPool<unknown> | null;
-      a = mixLo(a, pool === null ? word : (pool.lo[word] as number));
-      b = mixHi(b, pool === null ? word : (pool.hi[word] as number));
+      a = mixLo(a, word);
+      b = mixHi(b, word);
     }
     this.lo = finish(a);
     this.hi = finish(b);

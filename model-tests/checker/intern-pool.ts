@@ -1,20 +1,9 @@
-/**
- * Numbers values that occur in many states: a state contains the number, and the value is stored once. Ids differ
- * between processes, so each value also has a 64-bit hash of its content, from which fingerprints are computed; these
- * are equal in all processes.
- */
+/** Numbers values that occur in many states: a state contains the number, and the value is stored once. */
 
 import { assert } from "../../src/common/assert.ts";
-import { hashText } from "./fingerprint.ts";
 
 export class InternPool<T> {
   readonly name: string;
-  /**
-   * Hashes of the values by id, in two halves. The arrays are replaced when the pool grows, so read them again after
-   * `intern`.
-   */
-  lo = new Int32Array(64);
-  hi = new Int32Array(64);
   readonly #key: (value: T) => string;
   readonly #ids = new Map<string, number>();
   /** The values stored in this pool, whose keys need not be computed again. */
@@ -42,11 +31,6 @@ export class InternPool<T> {
     this.#ids.set(key, id);
     this.#values.push(value);
     if (typeof value === "object" && value !== null) this.#own.set(value, id);
-    if (id === this.lo.length) {
-      this.lo = grown(this.lo);
-      this.hi = grown(this.hi);
-    }
-    hashText(key, this.lo, this.hi, id);
     return id;
   }
 
@@ -54,10 +38,4 @@ export class InternPool<T> {
     assert(id >= 0 && id < this.#values.length, `Pool ${this.name} holds no value ${id}.`);
     return this.#values[id] as T;
   }
-}
-
-function grown(array: Int32Array): Int32Array<ArrayBuffer> {
-  const larger = new Int32Array(array.length * 2);
-  larger.set(array);
-  return larger;
 }

@@ -24,6 +24,7 @@ import {
   ZAB_LIVENESS,
   ZAB_STEP_INVARIANTS,
 } from "../../spec/invariants/zab.invariants.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
@@ -86,7 +87,7 @@ export function killersOf(
   families: readonly Family[],
   isKilled: (mutant: Mutant) => boolean,
 ): { readonly lines: readonly string[]; readonly bare: readonly string[] } {
-  const lines: string[] = [];
+  const rows: string[][] = [];
   const bare: string[] = [];
   for (const { name, invariants, mutants, reasons = {} } of families) {
     for (const invariant of invariants) {
@@ -96,8 +97,8 @@ export function killersOf(
       const [first, ...others] = killed;
       const more = others.length === 0 ? "" : ` and ${others.length} more`;
       const text = first === undefined ? `no mutant: ${reason ?? "NO REASON GIVEN"}` : `${first.name}${more}`;
-      lines.push(`${name.padEnd(9)} ${invariant.padEnd(30)} ${text}`);
+      rows.push([name, invariant, text]);
     }
   }
-  return { lines, bare };
+  return { lines: formatTable(rows), bare };
 }

@@ -5,7 +5,20 @@
  */
 
 import type { StateProperty } from "./model.ts";
-import { EXEMPT, type RecordedGraph } from "./shard.ts";
+import type { NumberList } from "./state-store.ts";
+
+/**
+ * Steps by state number: the targets of state n are `targets[offsets[n] .. offsets[n + 1])`. `goals` are bit sets: the
+ * lower half has the goals that hold in the state, the upper half those that need not be reachable from it.
+ */
+export interface RecordedGraph {
+  readonly offsets: NumberList;
+  readonly targets: NumberList;
+  readonly goals: NumberList;
+}
+
+/** Goal 0 in the upper half of `RecordedGraph.goals`. */
+export const EXEMPT = 1 << 16;
 
 export interface DeadEnd {
   readonly property: string;

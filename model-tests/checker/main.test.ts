@@ -6,10 +6,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-/**
- * Below node_modules, so that the compiled files find their packages. Worker threads need files that Node can run
- * directly.
- */
+/** Below node_modules, so that the compiled files find their packages. */
 let build = "";
 
 beforeAll(async () => {
@@ -23,9 +20,8 @@ afterAll(() => rmSync(build, { recursive: true, force: true }));
 const run = (...args: string[]) =>
   execa("node", [join(build, "model-tests", "checker", "main.js"), ...args], { reject: false });
 
-test("two workers find the same as one thread", async () => {
-  const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors", "--workers", "2");
-  expect(stdout).toContain("  2 workers;");
+test("a check ends with its counts and its verdict", async () => {
+  const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
   expect(stdout.split("\n").at(-1)).toMatch(
     /^zab-tla\/2,2,1,1 authors .*distinct 39,143 {2}generated 53,725 {2}depth 38 .*holds, counts as TLC's$/,
   );

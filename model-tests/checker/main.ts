@@ -4,94 +4,81 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { charts } from "../../spec/charts.ts";
-import { runCommand } from "../../src/cli/command-line.ts";
+import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { LiveCoverage, summed } from "./chart-coverage.ts";
 import type { Check, Mutant } from "./check.ts";
 import { CHECKS, MUTANTS } from "./checks.ts";
-import { explore } from "./explorer.ts";
+import { explore, type Progress } from "./explorer.ts";
 import { FAMILIES, killersOf } from "./killers.ts";
 import type { FiredCounts, Model } from "./model.ts";
 import { type MutantResult, runMutants } from "./mutants.ts";
-import { explorePartitioned } from "./partitioned.ts";
 import { printTrace } from "./print-trace.ts";
 import { randomWalks } from "./random-walk.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "./report.ts";
 import { sequenceDiagramHtml } from "./sequence-diagram.ts";
 import type { Counterexample } from "./trace.ts";
 
-const USAGE = `npm run check:model -- [options] [NAME…]
+const command = commandLine(
+  "npm run check:model --",
+  `Searches the states of models and checks their properties. Ends with a line per check: bounds, states, time,
+  verdict.
 
-Searches the states of models and checks their properties. A NAME is a check or a family of checks; default: all quick checks. Ends with a line per
-check: bounds, states, time, verdict.
+  Exit code: 0 all as expected, 1 a property failed, a count differs or a mutant survived, 2 wrong usage.`,
+)
+  .argument("[names...]", "checks or families of checks; default: all quick checks")
+  .option("--list", "show the names")
+  .option("--long", "the long checks of the named families too")
+  .option("--seconds <n>", "stop a check, incomplete, after this time", atLeast(0))
+  .option("--walks <n>", "do random walks instead of a search", integer(1))
+  .option("--seed <n>", "seed of the walks", integer(0), 1)
+  .option("--steps <n>", "maximum length of a walk", integer(1), 200)
+  .option(
+    "--mutants",
+    "run the wrong variants, each of which must be detected; with a name (or its beginning), show the trace",
+  )
+  .option("--coverage <file>", 'write how often each transition was run: chart → "path EVENT#index" → count')
+  .option("--diagrams <dir>", "write a sequence chart and a replay file of each counterexample there");
 
-  --list            the names
-  --long            the long checks of the named families too
-  --workers N       threads (default 1; liveness always uses one)
-  --seconds N       stop a check, incomplete, after N seconds
-  --walks N         do N random walks instead of a search (with --seed S, --steps N)
-  --mutants         run the wrong variants, each of which must be detected; with a NAME (or its beginning), show the trace
-  --coverage FILE   write how often each transition of the charts was run: chart → "path EVENT#index" → count
-  --diagrams DIR    write a sequence chart and a replay file of each counterexample there
-
-Exit code: 0 all as expected, 1 a property failed, a count differs or a mutant survived, 2 wrong usage.`;
-
-const OPTIONS = {
-  list: { type: "boolean", default: false },
-  long: { type: "boolean", default: false },
-  mutants: { type: "boolean", default: false },
-  workers: { type: "string", default: "1" },
-  seconds: { type: "string" },
-  walks: { type: "string" },
-  seed: { type: "string", default: "1" },
-  steps: { type: "string", default: "200" },
-  coverage: { type: "string" },
-  diagrams: { type: "string" },
-} as const;
-
-async function main(): Promise<number> {
-  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
-  if (values.list) {
-    for (const { name, bounds, length } of CHECKS) print(`${name.padEnd(40)} ${length.padEnd(6)} ${bounds}`);
+async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
+  if (options.list) {
+    for (const line of formatTable(CHECKS.map(({ name, length, bounds }) => [name, length, bounds]))) print(line);
     return 0;
   }
-  const diagrams = values.diagrams ?? null;
-  if (values.mutants) {
+  const diagrams = options.diagrams ?? null;
+  if (options.mutants) {
     const showTrace = ({ mutant, model, counterexample }: MutantResult) => {
       if (counterexample !== null) show(model, counterexample, `${mutant.name} ${counterexample.property}`, diagrams);
     };
-    const tell = positionals.length > 0 || diagrams !== null ? showTrace : undefined;
-    const mutants = named(MUTANTS, positionals);
+    const tell = names.length > 0 || diagrams !== null ? showTrace : undefined;
+    const mutants = named(MUTANTS, names);
     const killed = await runMutants(mutants, print, tell);
-    const sound = positionals.length > 0 || tellKillers(killed);
+    const sound = names.length > 0 || tellKillers(killed);
     return sound && killed.size === mutants.length ? 0 : 1;
   }
 
-  const checks = CHECKS.filter((check) => isChosen(check, positionals, values.long));
-  if (checks.length === 0) {
-    print(`No check is named ${positionals.join(" ")}; --list shows the names.`);
-    return 2;
-  }
-  if (values.walks !== undefined) {
-    const walk = { walks: Number(values.walks), seed: Number(values.seed), maxSteps: Number(values.steps) };
+  const checks = CHECKS.filter((check) => isChosen(check, names, options.long === true));
+  if (checks.length === 0) throw new UsageError(`No check is named ${names.join(" ")}; --list shows the names.`);
+  if (options.walks !== undefined) {
+    const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
     let sound = true;
     for (const check of checks) sound = (await walkThrough(check, walk, diagrams)) && sound;
     return sound ? 0 : 1;
   }
-  const limits = values.seconds === undefined ? {} : { maxSeconds: Number(values.seconds) };
+  const limits = options.seconds === undefined ? {} : { maxSeconds: options.seconds };
   const lines: string[] = [];
   let sound = true;
   let counts: FiredCounts = {};
   for (const check of checks) {
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
-    const done = await live.during(() => run(check, Number(values.workers), limits, diagrams));
+    const done = await live.during(() => run(check, limits, diagrams));
     lines.push(done.line);
     sound = sound && done.asExpected;
     // Models that run their own charts also count hot events.
     counts = summed(counts, { ...live.counts, ...done.counts });
   }
-  if (values.coverage !== undefined) writeFileSync(values.coverage, `${JSON.stringify(counts, null, 1)}\n`);
+  if (options.coverage !== undefined) writeFileSync(options.coverage, `${JSON.stringify(counts, null, 1)}\n`);
   print("");
   for (const line of lines) print(line);
   return sound ? 0 : 1;
@@ -106,16 +93,13 @@ function tellKillers(killed: ReadonlySet<Mutant>): boolean {
   return bare.length === 0;
 }
 
-async function run(check: Check, workers: number, limits: { maxSeconds?: number }, diagrams: string | null) {
+async function run(check: Check, limits: { maxSeconds?: number }, diagrams: string | null) {
   const model = await check.load();
   const cpu = process.cpuUsage();
   print(`${check.name}: ${check.bounds}`);
   const depth = check.maxDepth === undefined ? {} : { maxDepth: check.maxDepth };
   const options = { ...limits, ...depth, symmetry: check.symmetry ?? false, onProgress: showProgress };
-  const onOneThread = workers === 1 || model.properties.reachable.length > 0;
-  const report = onOneThread
-    ? explore(model, options)
-    : await explorePartitioned(check, model, { ...options, workers });
+  const report = explore(model, options);
   for (const line of detailLines(report)) print(line);
   // CPU time, since elapsed time is meaningless on a busy machine.
   const { user, system } = process.cpuUsage(cpu);
@@ -185,13 +169,7 @@ function named<T extends { readonly name: string }>(items: readonly T[], names: 
 }
 
 let lastProgress = 0;
-function showProgress(progress: {
-  depth: number;
-  distinct: number;
-  generated: number;
-  queue: number;
-  seconds: number;
-}) {
+function showProgress(progress: Progress): void {
   if (progress.seconds - lastProgress < 10 && progress.seconds > lastProgress) return;
   lastProgress = progress.seconds;
   const { depth, distinct, generated, queue, seconds } = progress;
@@ -204,4 +182,4 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-await runCommand(USAGE, main);
+await runTool(command, main);

@@ -78,8 +78,8 @@ export interface LocalMachineOptions<Snapshot, Event, Output> {
 }
 
 /**
- * One kind of part, shared by all servers that have it. A global state contains ids of `snapshots`, so that pool must
- * be in `Model.pools`; `events` are used only within steps.
+ * One kind of part, shared by all servers that have it. A global state contains ids of `snapshots`; `events` are
+ * used only within steps.
  */
 export class LocalMachine<Snapshot, Event, Output> {
   readonly snapshots: InternPool<Snapshot>;

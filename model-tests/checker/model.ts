@@ -2,11 +2,9 @@
  * The interface between the explorer and a model. A state is a fixed tuple of 32-bit words: numbers, or ids of values
  * in an intern pool. Only the tuple is copied, hashed and queued; `decode` converts it for properties.
  *
- * Traces and partitioned runs rely on two rules: `initial` and `successors` emit in an order that depends only on the
- * state's content (never on an intern id), and pooled values are plain data without ids of other pools.
+ * Traces rely on one rule: `initial` and `successors` emit in an order that depends only on the state's content, never
+ * on an intern id.
  */
-
-import type { InternPool } from "./intern-pool.ts";
 
 export type Words = Int32Array;
 
@@ -18,8 +16,6 @@ export interface Model<State> {
   readonly name: string;
   /** Number of words in a state. */
   readonly width: number;
-  /** For each word: the pool that its id belongs to, or null for a number. */
-  readonly pools: readonly (InternPool<unknown> | null)[];
   initial(emit: EmitInitial): void;
   /**
    * Emits every enabled step. If two steps lead to the same successor, it is emitted twice, which is how TLC counts

@@ -1,5 +1,6 @@
 /** Explores faulty variants of models. Each must be detected by the property that is assigned to it. */
 
+import { formatRow } from "../../src/cli/table.ts";
 import type { Mutant } from "./check.ts";
 import { explore } from "./explorer.ts";
 import type { Model } from "./model.ts";
@@ -50,11 +51,16 @@ export async function runMutants(
     if (result.killed) killed.add(mutant);
     tell(result);
     const noticed = result.failed.length === 0 ? "nothing" : `${result.failed.join(", ")} at depth ${result.depth}`;
-    print(
-      `${result.killed ? "killed  " : "SURVIVED"}  ${mutant.name.padEnd(46)} ${mutant.killer.padEnd(21)} ` +
-        `depth ${String(mutant.depth).padStart(2)}  ${group(result.distinct).padStart(9)} states  ` +
-        `${result.seconds.toFixed(1)} s${result.killed ? "" : `  but noticed: ${noticed}`}`,
-    );
+    const row = [
+      result.killed ? "killed" : "SURVIVED",
+      mutant.name,
+      mutant.killer,
+      `depth ${mutant.depth}`,
+      `${group(result.distinct)} states`,
+      `${result.seconds.toFixed(1)} s`,
+      result.killed ? "" : `but noticed: ${noticed}`,
+    ];
+    print(formatRow(row, [8, 45, 20, 8, 16], { right: [4] }));
   }
   // Several variants can represent the same known bug.
   const known = new Set([...killed].map(({ name }) => /^M\d\d/.exec(name)?.[0]).filter((bug) => bug !== undefined));

@@ -63,7 +63,6 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
   return {
     name: options.name,
     width: 1,
-    pools: [pool as InternPool<unknown>],
     initial: (emit) => {
       for (const state of options.initial) {
         words[0] = pool.intern(state);

@@ -1,11 +1,12 @@
 /** Prints a counterexample: one line per step with its changes, at most 25 lines in total. */
 
+import { formatRow } from "../../src/cli/table.ts";
 import type { Model } from "./model.ts";
 import type { Counterexample } from "./trace.ts";
 import { changesOf, type PacketMove, type StepChanges } from "./trace-changes.ts";
 
 /** 25 lines including the heading. */
-const ROOM = 24;
+const MAX_LINES = 24;
 const MAX_WIDTH = 200;
 
 /**
@@ -17,12 +18,12 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
   const { lanes } = model.storyboard;
   const lines = [headline(model, counterexample, steps.length)];
   const perLine = foldSize(steps.length);
-  const excess = Math.max(0, steps.length - ROOM);
+  const excess = Math.max(0, steps.length - MAX_LINES);
   const folded = excess === 0 ? 0 : excess + Math.ceil(excess / (perLine - 1));
   for (let at = 0; at < folded; at += perLine) {
     const end = Math.min(at + perLine, folded);
     const names = steps.slice(at, end).map(({ text }) => text);
-    lines.push(cut(`${numbers(at + 1, end)}  ${names.join(" · ")}`));
+    lines.push(row(at + 1, end, names.join(" · ")));
   }
   steps.slice(folded).forEach((step, i) => {
     lines.push(stepLine(folded + i + 1, step, lanes));
@@ -36,7 +37,7 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
  */
 function foldSize(steps: number): number {
   let perLine = 2;
-  while (Math.ceil((steps - ROOM) / (perLine - 1)) > ROOM / 3) perLine += 1;
+  while (Math.ceil((steps - MAX_LINES) / (perLine - 1)) > MAX_LINES / 3) perLine += 1;
   return perLine;
 }
 
@@ -51,17 +52,15 @@ function stepLine(number: number, step: StepChanges, lanes: readonly string[]): 
   const parts = step.facts.map(({ name, from, to }) => `${name} ${from} → ${to}`);
   if (step.sent.length > 0) parts.push(`sends ${packets(step.sent, lanes)}`);
   if (step.lost.length > 0) parts.push(`loses ${packets(step.lost, lanes)}`);
-  return cut(`${numbers(number, number)}  ${step.text.padEnd(34)}  ${parts.join("; ")}`.trimEnd());
+  return row(number, number, step.text, parts.join("; "));
 }
 
 function packets(moves: readonly PacketMove[], lanes: readonly string[]): string {
   return moves.map(({ from, to, packet }) => `${packet} ${lanes[from]}→${lanes[to]}`).join(", ");
 }
 
-function numbers(first: number, last: number): string {
-  return (first === last ? `${first}` : `${first}–${last}`).padStart(5);
-}
-
-function cut(line: string): string {
+/** The line of the steps from `first` to `last`. */
+function row(first: number, last: number, ...cells: readonly string[]): string {
+  const line = formatRow([first === last ? `${first}` : `${first}–${last}`, ...cells], [5, 34], { right: [0] });
   return line.length <= MAX_WIDTH ? line : `${line.slice(0, MAX_WIDTH - 1)}…`;
 }

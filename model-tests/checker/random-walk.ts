@@ -63,7 +63,7 @@ class Walker<State> {
   constructor(model: Model<State>, seed: number) {
     this.#model = model;
     this.#random = new Random(seed);
-    this.#fingerprinter = new Fingerprinter(model.pools, null);
+    this.#fingerprinter = new Fingerprinter(model.width, null);
     this.#words = new Int32Array(model.width);
     this.#chosen = new Int32Array(model.width);
     this.reached = model.properties.sometimes.map(() => false);

@@ -1,6 +1,7 @@
 /** The result of a search, as data and as text. */
 
-import type { Coverage, Model } from "./model.ts";
+import { formatRow } from "../../src/cli/table.ts";
+import type { Coverage } from "./model.ts";
 import type { Counterexample } from "./trace.ts";
 
 export interface Report {
@@ -18,7 +19,6 @@ export interface Report {
   readonly seconds: number;
   /** Generated states per second. */
   readonly statesPerSecond: number;
-  readonly workers: number;
   readonly symmetry: boolean;
   readonly bytes: number;
   readonly actions: readonly { readonly name: string; readonly taken: number }[];
@@ -26,34 +26,6 @@ export interface Report {
   readonly coverage: Coverage | null;
   /** At most one per property, in the order in which they were found. */
   readonly violations: readonly Counterexample[];
-}
-
-export interface Tally {
-  readonly complete: boolean;
-  readonly distinct: number;
-  readonly generated: number;
-  readonly depth: number;
-  readonly queue: number;
-  readonly terminal: number;
-  readonly bytes: number;
-  readonly taken: readonly number[];
-  readonly reached: readonly boolean[];
-  readonly coverage: Coverage | null;
-  readonly seconds: number;
-  readonly workers: number;
-  readonly symmetry: boolean;
-}
-
-export function reportOf<State>(model: Model<State>, tally: Tally, violations: readonly Counterexample[]): Report {
-  const { taken, reached, ...counts } = tally;
-  return {
-    model: model.name,
-    ...counts,
-    statesPerSecond: Math.round(tally.generated / Math.max(tally.seconds, 0.001)),
-    actions: model.actionKinds.map((name, kind) => ({ name, taken: taken[kind] ?? 0 })),
-    sometimes: model.properties.sometimes.map(({ name }, goal) => ({ name, reached: reached[goal] ?? false })),
-    violations,
-  };
 }
 
 export type Verdict = "holds" | "violated" | "vacuous" | "incomplete";
@@ -71,8 +43,8 @@ export function verdictOf(report: Report): Verdict {
 export function summaryLine(report: Report, name: string, bounds: string, verdict: string): string {
   const { sometimes, coverage } = report;
   const goals = sometimes.filter(({ reached }) => reached).length;
-  return [
-    name.padEnd(36),
+  const cells = [
+    name,
     bounds,
     `distinct ${group(report.distinct)}`,
     `generated ${group(report.generated)}`,
@@ -82,18 +54,17 @@ export function summaryLine(report: Report, name: string, bounds: string, verdic
     sometimes.length === 0 ? "" : `goals ${goals} of ${sometimes.length}`,
     coverage === null ? "" : `chart transitions ${coverage.fired} of ${coverage.total}`,
     verdict,
-  ]
-    .filter((part) => part !== "")
-    .join("  ");
+  ].filter((part) => part !== "");
+  return formatRow(cells, [36]);
 }
 
 /** The details of a check in a few lines. */
 export function detailLines(report: Report): string[] {
   const lines: string[] = [];
-  const mode = `${report.workers === 1 ? "1 thread" : `${report.workers} workers`}${report.symmetry ? ", symmetry" : ""}`;
+  const mode = report.symmetry ? "symmetry; " : "";
   const perState = report.distinct === 0 ? 0 : report.bytes / report.distinct;
   lines.push(
-    `  ${mode}; queue ${group(report.queue)}; states without successor ${group(report.terminal)}; ` +
+    `  ${mode}queue ${group(report.queue)}; states without successor ${group(report.terminal)}; ` +
       `${Math.round(report.bytes / 2 ** 20)} MiB, ${perState.toFixed(1)} bytes a state; ` +
       `chance of a fingerprint collision ${collisionChance(report.distinct).toExponential(1)}`,
   );

@@ -69,11 +69,18 @@ export class Ancestry {
     this.size += 1;
   }
 
-  parent(state: number): number {
+  /** The choices that lead to a state: the index of the initial state, then of each successor. Empty for NO_PARENT. */
+  ordinalsTo(state: number): number[] {
+    const ordinals: number[] = [];
+    for (let at = state; at !== NO_PARENT; at = this.#parent(at)) ordinals.push(this.#ordinal(at));
+    return ordinals.reverse();
+  }
+
+  #parent(state: number): number {
     return (this.#parents[state >> 18] as Uint32Array)[state & (CHUNK - 1)] as number;
   }
 
-  ordinal(state: number): number {
+  #ordinal(state: number): number {
     return (this.#ordinals[state >> 18] as Uint16Array)[state & (CHUNK - 1)] as number;
   }
 }

@@ -13,7 +13,6 @@ import {
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Vote } from "../../../spec/vocabulary.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
-import type { InternPool } from "../../checker/intern-pool.ts";
 import {
   always,
   type ChannelPicture,
@@ -95,7 +94,6 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
     elects: bounds,
     name,
     width: world.width,
-    pools: world.pools as (InternPool<unknown> | null)[],
     initial: (emit) => world.initial(emit),
     successors: (words, emit) => world.successors(words, emit),
     decode,

@@ -8,7 +8,6 @@
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { InternPool } from "../../checker/intern-pool.ts";
 import type { Words } from "../../checker/model.ts";
 import { type ElectionChart, Voters } from "./voter.ts";
 
@@ -49,15 +48,6 @@ export class ElectionNet {
     this.#idle = ids.map((id) => this.voters.idle(id));
     this.#channelUp = ids.map((peer) => this.voters.event({ type: "CHANNEL_UP", peer }));
     this.#channelDown = ids.map((peer) => this.voters.event({ type: "CHANNEL_DOWN", peer }));
-  }
-
-  /** Pools of the words of the election part. */
-  get pools(): (InternPool<unknown> | null)[] {
-    const { snapshots } = this.voters.machine;
-    return Array.from({ length: this.width }, (_, word) => {
-      if (word < this.size) return snapshots as InternPool<unknown>;
-      return word < this.size + this.size * this.size ? (this.voters.messages as InternPool<unknown>) : null;
-    });
   }
 
   server(words: Words, i: number): ElectionServer {

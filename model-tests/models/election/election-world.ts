@@ -108,10 +108,6 @@ export class ElectionWorld {
     this.#scratch = new Int32Array(this.width);
   }
 
-  get pools() {
-    return [...this.net.pools, ...Array.from({ length: this.width - this.net.width }, () => null)];
-  }
-
   server(words: Words, i: number): ElectionServer {
     return this.net.server(words, i);
   }

@@ -110,7 +110,6 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
     },
     name: "joined",
     width,
-    pools: [...ensemble.pools, ...net.pools],
     initial: (emit) => {
       begin(() => {});
       emit(scratch);

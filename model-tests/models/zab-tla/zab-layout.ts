@@ -3,7 +3,6 @@
  * per variable and server, with the specification's names; `msgs[i][j]` is the channel from i to j.
  */
 
-import type { InternPool } from "../../checker/intern-pool.ts";
 import type { Words } from "../../checker/model.ts";
 import type { AckEpochs, Channel, History, Proposals, ZabValues } from "./zab-values.ts";
 
@@ -38,7 +37,6 @@ export const epochLeaderShift = (servers: number, epoch: number): number => (epo
 export class ZabLayout {
   readonly servers: number;
   readonly width: number;
-  readonly pools: readonly (InternPool<unknown> | null)[];
 
   // Offsets: a variable of server i is at offset + i, msgs[i][j] at msgs + i * servers + j.
   readonly state: number;
@@ -68,32 +66,32 @@ export class ZabLayout {
   readonly maxEpoch: number;
   readonly pc: number;
 
-  constructor(servers: number, values: ZabValues) {
+  constructor(servers: number) {
     this.servers = servers;
-    const pools: (InternPool<unknown> | null)[] = [];
-    const words = (count: number, pool: InternPool<unknown> | null = null) => {
-      const offset = pools.length;
-      for (let i = 0; i < count; i++) pools.push(pool);
+    let width = 0;
+    const words = (count: number) => {
+      const offset = width;
+      width += count;
       return offset;
     };
     this.state = words(servers);
     this.zabState = words(servers);
     this.acceptedEpoch = words(servers);
     this.currentEpoch = words(servers);
-    this.history = words(servers, values.histories as InternPool<unknown>);
+    this.history = words(servers); // ids in ZabValues.histories
     this.committedIndex = words(servers);
     this.committedZxid = words(servers);
     this.learners = words(servers);
     this.cepochRecv = words(servers);
-    this.ackeRecv = words(servers, values.ackEpochs as InternPool<unknown>);
+    this.ackeRecv = words(servers); // ids in ZabValues.ackEpochs
     this.ackldRecv = words(servers);
     this.ackldConnected = words(servers);
     this.sendCounter = words(servers);
     this.connectInfo = words(servers);
-    this.msgs = words(servers * servers, values.channels as InternPool<unknown>);
+    this.msgs = words(servers * servers); // ids in ZabValues.channels
     this.leaderOracle = words(1);
     this.epochLeader = words(1);
-    this.proposalMsgsLog = words(1, values.proposals as InternPool<unknown>);
+    this.proposalMsgsLog = words(1); // ids in ZabValues.proposals
     this.violated = words(1);
     this.nTimeout = words(1);
     this.nRestart = words(1);
@@ -101,8 +99,7 @@ export class ZabLayout {
     this.nClientRequest = words(1);
     this.maxEpoch = words(1);
     this.pc = words(1);
-    this.pools = pools;
-    this.width = pools.length;
+    this.width = width;
   }
 }
 

@@ -29,12 +29,11 @@ export function createModel({
   invariants = ZAB_INVARIANTS,
 }: ZabModelOptions): Model<ZabState> {
   const values = new ZabValues();
-  const layout = new ZabLayout(bounds.servers, values);
+  const layout = new ZabLayout(bounds.servers);
   const step = new ZabStep(layout, values, bounds, rules);
   return {
     name: "zab-tla",
     width: layout.width,
-    pools: layout.pools,
     initial: (emit) => emit(initialState(step)),
     successors: (words, emit) => successors(step, words, emit),
     decode: (words, reuse) => (reuse ?? new ZabState(layout, values)).load(words),

@@ -1,7 +1,6 @@
 /** The common parts of all models of an ensemble: the servers, their possible steps, and the view for properties. */
 
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
-import type { InternPool } from "../../checker/intern-pool.ts";
 import type { Words } from "../../checker/model.ts";
 import { AbstractStates, UNKNOWN, type ZabProperties, type ZabState } from "./abstract.ts";
 import { ZabActions } from "./actions.ts";
@@ -41,17 +40,6 @@ export class Ensemble {
     this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) => ghosts.snapshots.get(ghost));
     const quiet = everyTake ? null : new QuietTakes(this.world, this.states);
     this.actions = new ZabActions(this.world, bounds, quiet, elections);
-  }
-
-  /** Of the ensemble's words. */
-  get pools(): (InternPool<unknown> | null)[] {
-    const { servers, links, ghosts } = this.world;
-    return [
-      ...Array.from({ length: this.at.servers }, () => servers.machine.snapshots as InternPool<unknown>),
-      ...Array.from({ length: this.at.pairs }, () => links.snapshots as InternPool<unknown>),
-      ghosts.snapshots as InternPool<unknown>,
-      null,
-    ];
   }
 
   /** All servers have started and look for a leader. */

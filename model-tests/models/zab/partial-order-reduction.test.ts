@@ -28,7 +28,7 @@ function compareSearches(
   const ensemble = new Ensemble({ bounds, parts: PRODUCTION, properties: ALL_PROPERTIES, everyTake: true, elections });
   const { at, world, states, actions } = ensemble;
   const quiet = new rules(world, states);
-  const fingerprinter = new Fingerprinter(ensemble.pools, zabSymmetry(world, at));
+  const fingerprinter = new Fingerprinter(at.width, zabSymmetry(world, at));
   const keyOf = (words: Words): string => {
     fingerprinter.of(words);
     return `${fingerprinter.lo}.${fingerprinter.hi}`;

@@ -24,8 +24,6 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
   const servers = permutations.map((): number[] => []);
   const signatures: number[] = [];
   const serverPool = world.servers.machine.snapshots;
-  const lo = new Int32Array(1);
-  const hi = new Int32Array(1);
 
   const renamedServer = (permutation: number, id: number): number => {
     const known = servers[permutation] as number[];
@@ -37,11 +35,8 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
     return renamed;
   };
   const signature = (id: number): number => {
-    const known = signatures[id];
-    if (known !== undefined) return known;
-    hashText(signatureText(serverPool.get(id)), lo, hi, 0);
-    signatures[id] = lo[0] as number;
-    return lo[0] as number;
+    signatures[id] ??= hashText(signatureText(serverPool.get(id)))[0];
+    return signatures[id];
   };
 
   /** Renamings by ties between neighbours in the order of signatures; mostly there is only one. */

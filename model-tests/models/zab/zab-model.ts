@@ -41,7 +41,6 @@ export function zabModel({
   return {
     name: "zab",
     width: at.width,
-    pools: ensemble.pools,
     initial: (emit: EmitInitial): void => {
       ensemble.start(scratch);
       ensemble.bringUp(scratch);

@@ -5,7 +5,7 @@ import type { PeerContext } from "../../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
 import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
-import { hashText } from "../../../checker/fingerprint.ts";
+import { hashOf } from "../../../checker/fingerprint.ts";
 import { LocalMachine } from "../../../checker/memo.ts";
 import { type DiskState, WIPED_DISK } from "./model-disk.ts";
 import type { ServerOutput } from "./outputs.ts";
@@ -168,15 +168,12 @@ function serverKey(state: ServerState): string {
   return JSON.stringify([rest, chartHash(peer), leader === null ? null : { ...leader, learners }]);
 }
 
-const LO = new Int32Array(1);
-const HI = new Int32Array(1);
 const hashes = new WeakMap<ChartState, string>();
 
 function chartHash(chart: ChartState): string {
   const known = hashes.get(chart);
   if (known !== undefined) return known;
-  hashText(JSON.stringify(chart), LO, HI, 0);
-  const hash = `${LO[0]}.${HI[0]}`;
+  const hash = hashOf(JSON.stringify(chart));
   hashes.set(chart, hash);
   return hash;
 }
