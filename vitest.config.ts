@@ -7,7 +7,7 @@ const SYSTEM = [
   "bench/load/jobs/*.test.ts",
   "linearizability/checker/end-to-end.test.ts",
   "linearizability/{cluster,planted-faults}/**/*.test.ts",
-  "model-tests/checker/main.test.ts",
+  "model-tests/suite/main.test.ts",
   "model-tests/conformance/traces/ensemble.test.ts",
   "scripts/conventions/*.test.ts",
   "scripts/diagrams/fonts.test.ts",

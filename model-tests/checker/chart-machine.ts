@@ -25,7 +25,7 @@ import {
 } from "../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable, type HotTable } from "../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "./chart-coverage.ts";
-import { LocalMachine, type LocalStep } from "./memo.ts";
+import { LocalMachine, type LocalStep } from "./local-machine.ts";
 
 /** The part of a chart's snapshot that belongs to a model's state: plain data. */
 export interface ChartState {

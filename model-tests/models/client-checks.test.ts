@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../checker/explorer.ts";
-import { runMutant } from "../checker/mutants.ts";
 import { verdictOf } from "../checker/report.ts";
+import { runMutant } from "../checker/run-mutants.ts";
 import { CLIENT_MUTANTS } from "../mutants/client-mutants.ts";
 import { CLIENT_CHECKS } from "./client-checks.ts";
 

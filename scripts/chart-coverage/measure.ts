@@ -8,7 +8,6 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
-import { checkNamed } from "../../model-tests/checker/checks.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../model-tests/checker/model.ts";
 import { group } from "../../model-tests/checker/report.ts";
@@ -21,6 +20,7 @@ import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
 import { chaos } from "../../model-tests/simulator/chaos.ts";
+import { checkNamed } from "../../model-tests/suite/checks.ts";
 import { charts } from "../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../diagrams/coverage.ts";

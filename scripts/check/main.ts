@@ -12,8 +12,8 @@ const TEST = "npx vitest run --maxWorkers=1";
 const CHECKS: Readonly<Record<string, string>> = {
   types: "npx tsc -p . && npx tsc -p src",
   lint: "npx biome check --error-on-warnings",
-  models: "node build/model-tests/checker/main.js",
-  mutants: "node build/model-tests/checker/main.js --mutants",
+  models: "node build/model-tests/suite/main.js",
+  mutants: "node build/model-tests/suite/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",
   simulator: [`${SIMULATE} --seeds 24`, ...WORLDS.map((world) => `${SIMULATE} --seeds 6 --${world}`)].join(" && "),
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,

@@ -1,6 +1,6 @@
 /** Compares MC4 with real election roles step by step. */
 import { describe, expect, test, vi } from "vitest";
-import { runMutant } from "../../checker/mutants.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { ELECTION_CHECKS } from "../../models/election/election-checks.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import { ELECTION_MUTANTS } from "../../mutants/election-mutants.ts";

@@ -1,6 +1,6 @@
 /** Elections and Zab together on real servers that elect with real votes. */
 import { describe, expect, test, vi } from "vitest";
-import { runMutant } from "../../checker/mutants.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { BOTH, BREAK, CRASH, CRASH_AGAIN, LATE_WINNER, START } from "../../models/joined/joined-checks.ts";
 import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
 import { JOINED_MUTANTS } from "../../mutants/joined-mutants.ts";

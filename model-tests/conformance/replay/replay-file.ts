@@ -1,12 +1,12 @@
 /** Reads a replay file (written by `npm run check:model -- … --diagrams DIR`) and replays it on real servers. */
 
 import { formatRow } from "../../../src/cli/table.ts";
-import { CHECKS, MUTANTS } from "../../checker/checks.ts";
 import type { Model } from "../../checker/model.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import type { JoinedModel } from "../../models/joined/joined-model.ts";
 import type { SessionModel } from "../../models/sessions/session-model.ts";
+import { CHECKS, MUTANTS } from "../../suite/checks.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { ReplayError } from "./replay-error.ts";
 import { SessionReplay } from "./session-replay.ts";

@@ -5,10 +5,10 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../../src/server/replication/packet-link.ts";
-import { MUTANTS } from "../../checker/checks.ts";
-import { runMutant } from "../../checker/mutants.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { MC1_SLICE, MC2 } from "../../models/zab/zab-checks.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
+import { MUTANTS } from "../../suite/checks.ts";
 import { ReplayError } from "./replay-error.ts";
 import { parseReplayFile, replayFile, replayLines } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";

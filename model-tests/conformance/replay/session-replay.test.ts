@@ -1,7 +1,7 @@
 /** Compares the session models with real clients and servers step by step. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
-import { type MutantResult, runMutant } from "../../checker/mutants.ts";
+import { type MutantResult, runMutant } from "../../checker/run-mutants.ts";
 import { CLIENT_CHECKS } from "../../models/client-checks.ts";
 import { CLIENTS_GO_ON, type SessionModel } from "../../models/sessions/session-model.ts";
 import { SESSION_MUTANTS } from "../../mutants/session-mutants.ts";

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
-import { runMutant } from "../../checker/mutants.ts";
 import { verdictOf } from "../../checker/report.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { ELECTION_MUTANTS } from "../../mutants/election-mutants.ts";
 import { CALM, MIXED } from "./election-checks.ts";
 import { electionModel } from "./election-model.ts";

@@ -14,7 +14,7 @@ import { assert } from "../../../src/common/assert.ts";
 import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
 import { ChartMachine, type ChartState, type TimerFired } from "../../checker/chart-machine.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
-import { LocalMachine } from "../../checker/memo.ts";
+import { LocalMachine } from "../../checker/local-machine.ts";
 import { StoredCharts } from "../zab/server/chart-slot.ts";
 
 /** The last message from one server to another. */

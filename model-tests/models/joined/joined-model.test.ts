@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
-import { runMutant } from "../../checker/mutants.ts";
 import { verdictOf } from "../../checker/report.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { JOINED_MUTANTS, JOINED_PARTS } from "../../mutants/joined-mutants.ts";
 import { PRODUCTION } from "../zab/server/parts.ts";
 import { LIVE_CRASH, LIVENESS } from "../zab/zab-checks.ts";

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
-import { runMutant } from "../../checker/mutants.ts";
 import { verdictOf } from "../../checker/report.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
 import { RECONFIG_MUTANTS } from "../../mutants/reconfig-mutants.ts";
 import { MOVED, ONE_TO_TWO } from "./reconfig-checks.ts";
 import { reconfigModel } from "./reconfig-model.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { checkNamed } from "../../checker/checks.ts";
 import { explore } from "../../checker/explorer.ts";
-import { runMutant } from "../../checker/mutants.ts";
 import { printTrace } from "../../checker/print-trace.ts";
+import { runMutant } from "../../checker/run-mutants.ts";
+import { checkNamed } from "../../suite/checks.ts";
 import { ZAB_COUNTS } from "./zab-counts.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
 import { createModel, MAX_EPOCH } from "./zab-model.ts";

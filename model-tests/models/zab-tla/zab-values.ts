@@ -7,7 +7,7 @@
  */
 
 import { InternPool } from "../../checker/intern-pool.ts";
-import { PairMemo } from "../../checker/memo.ts";
+import { PairMemo } from "../../checker/local-machine.ts";
 
 export interface Txn {
   readonly zxid: number;

@@ -9,7 +9,7 @@ import { isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
-import { PairMemo } from "../../checker/memo.ts";
+import { PairMemo } from "../../checker/local-machine.ts";
 import type { Properties, Words } from "../../checker/model.ts";
 import { quorumsIn } from "./server/configurations.ts";
 

@@ -2,7 +2,7 @@
 
 import { type GhostView, type History, holds, isPrefix, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { formatZxid } from "../../../spec/vocabulary.ts";
-import { LocalMachine } from "../../checker/memo.ts";
+import { LocalMachine } from "../../checker/local-machine.ts";
 import type { GhostOutput } from "./server/outputs.ts";
 
 export const EMPTY_GHOST: GhostView = { committed: [], broadcast: [], established: [], alarms: [] };

@@ -6,7 +6,7 @@
  * When a new connection is open, packets on an old one may still be in transit to the leader.
  */
 
-import { LocalMachine } from "../../checker/memo.ts";
+import { LocalMachine } from "../../checker/local-machine.ts";
 import type { Slot } from "./server/outputs.ts";
 import type { DownPacket, UpPacket } from "./server/values.ts";
 

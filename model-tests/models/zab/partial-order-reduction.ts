@@ -19,7 +19,7 @@
  * same step.
  */
 
-import { PairMemo } from "../../checker/memo.ts";
+import { PairMemo } from "../../checker/local-machine.ts";
 import type { AbstractStates } from "./abstract.ts";
 import type { ServerEvent } from "./server/server-state.ts";
 import type { ServerInfo, ZabWorld } from "./world.ts";

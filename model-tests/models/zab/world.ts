@@ -5,7 +5,7 @@ import type { PeerContext } from "../../../spec/peer/setup.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
-import type { LocalMachine } from "../../checker/memo.ts";
+import type { LocalMachine } from "../../checker/local-machine.ts";
 import type { Words } from "../../checker/model.ts";
 import type { AbstractStates } from "./abstract.ts";
 import type { ElectionPort } from "./elections.ts";

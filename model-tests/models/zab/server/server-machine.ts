@@ -6,7 +6,7 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
 import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
 import { hashOf } from "../../../checker/fingerprint.ts";
-import { LocalMachine } from "../../../checker/memo.ts";
+import { LocalMachine } from "../../../checker/local-machine.ts";
 import { type DiskState, WIPED_DISK } from "./model-disk.ts";
 import type { ServerOutput } from "./outputs.ts";
 import type { ZabParts } from "./parts.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { LocalMachine, PairMemo } from "./memo.ts";
+import { LocalMachine, PairMemo } from "./local-machine.ts";
 
 test("a pair memo keeps all values while it grows", () => {
   const pairs = fc.uniqueArray(fc.tuple(fc.nat(5000), fc.nat(5000)), {

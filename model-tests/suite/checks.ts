@@ -1,5 +1,6 @@
 /** All checks and mutants, by name. New models must be added here. */
 
+import type { Check, Mutant } from "../checker/check.ts";
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
@@ -14,7 +15,6 @@ import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
-import type { Check, Mutant } from "./check.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
 const zabTla: Check[] = ZAB_COUNTS.map(({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {

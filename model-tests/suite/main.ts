@@ -7,18 +7,18 @@ import { join } from "node:path";
 import { charts } from "../../spec/charts.ts";
 import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { LiveCoverage, summed } from "./chart-coverage.ts";
-import type { Check, Mutant } from "./check.ts";
+import { LiveCoverage, summed } from "../checker/chart-coverage.ts";
+import type { Check, Mutant } from "../checker/check.ts";
+import { explore, type Progress } from "../checker/explorer.ts";
+import type { FiredCounts, Model } from "../checker/model.ts";
+import { printTrace } from "../checker/print-trace.ts";
+import { randomWalks } from "../checker/random-walk.ts";
+import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
+import { type MutantResult, runMutants } from "../checker/run-mutants.ts";
+import { sequenceDiagramHtml } from "../checker/sequence-diagram.ts";
+import type { Counterexample } from "../checker/trace.ts";
 import { CHECKS, MUTANTS } from "./checks.ts";
-import { explore, type Progress } from "./explorer.ts";
 import { FAMILIES, killersOf } from "./killers.ts";
-import type { FiredCounts, Model } from "./model.ts";
-import { type MutantResult, runMutants } from "./mutants.ts";
-import { printTrace } from "./print-trace.ts";
-import { randomWalks } from "./random-walk.ts";
-import { detailLines, group, type Report, summaryLine, verdictOf } from "./report.ts";
-import { sequenceDiagramHtml } from "./sequence-diagram.ts";
-import type { Counterexample } from "./trace.ts";
 
 const command = commandLine(
   "npm run check:model --",

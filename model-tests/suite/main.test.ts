@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(build, { recursive: true, force: true }));
 
 const run = (...args: string[]) =>
-  execa("node", [join(build, "model-tests", "checker", "main.js"), ...args], { reject: false });
+  execa("node", [join(build, "model-tests", "suite", "main.js"), ...args], { reject: false });
 
 test("a check ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");

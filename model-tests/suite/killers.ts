@@ -25,6 +25,7 @@ import {
   ZAB_STEP_INVARIANTS,
 } from "../../spec/invariants/zab.invariants.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import type { Mutant } from "../checker/check.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
@@ -35,7 +36,6 @@ import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
 import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
-import type { Mutant } from "./check.ts";
 
 export interface Family {
   readonly name: string;
