@@ -16,9 +16,7 @@ import { clock, Progress } from "./report/progress.ts";
 import { table } from "./report/table.ts";
 import { estimate, generatorCheck, generatorNote, runAll } from "./run.ts";
 import { chosen, type Scenario } from "./scenarios.ts";
-import type { System } from "./systems/system.ts";
-import { zoetrope } from "./systems/zoetrope.ts";
-import { zookeeper } from "./systems/zookeeper.ts";
+import { type System, zoetrope, zookeeper } from "./systems/system.ts";
 
 const OURS = "zoetrope";
 

@@ -1,16 +1,18 @@
 /** Runs scenarios on systems: load in rounds that take turns, events one after the other. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Ensemble } from "../linearizability/cluster/ensemble.ts";
 import { EVENTS, SeedFile } from "./events/events.ts";
 import { runLoad } from "./load/run-load.ts";
 import { type LoadMeasurement, type Measurement, measurementOf, median } from "./measurement.ts";
+import { chartStepsOf, stallsOf, watchStalls } from "./probe/probe-client.ts";
 import type { Stalls } from "./probe/server-probe.ts";
 import type { Progress } from "./report/progress.ts";
 import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
 import { type EventScenario, type LoadScenario, type Scenario, warmUpOf } from "./scenarios.ts";
-import { Cluster, type System } from "./systems/system.ts";
-import { tlsSettings } from "./systems/tls.ts";
+import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 
 const WARM_UP_MS = 600;
 /** Warm-up time in ms that is enough for Node. */
@@ -19,7 +21,7 @@ const FIRST_WARM_UP_MS = 3000;
 const FIRST_WARM_UP_BESIDE_JVM_MS = 8000;
 /** Time for starting and stopping processes and sessions around each run. */
 const AROUND_SECONDS = 0.4;
-const CLUSTER_SECONDS = 1.5;
+const ENSEMBLE_SECONDS = 1.5;
 
 export interface RunOptions {
   readonly rounds: number;
@@ -31,11 +33,11 @@ export interface RunOptions {
 /** Estimated duration in seconds. */
 export function estimate(scenarios: readonly Scenario[], systems: number, { rounds, seconds }: RunOptions): number {
   const loads = scenarios.filter((scenario) => scenario.kind === "load");
-  const clusters = new Set(loads.map(({ servers }) => servers)).size;
+  const ensembles = new Set(loads.map(({ servers }) => servers)).size;
   const events = scenarios.filter((scenario) => scenario.kind === "event");
   const warmUp = warmUpMs(systems) / 1000;
   return (
-    clusters * systems * (CLUSTER_SECONDS + warmUp) +
+    ensembles * systems * (ENSEMBLE_SECONDS + warmUp) +
     loads.length * rounds * roundSeconds(systems, seconds) +
     events.reduce((sum, event) => sum + event.seconds * systems, 0)
   );
@@ -85,63 +87,63 @@ class LoadGroup {
   async run(servers: number, scenarios: readonly LoadScenario[]): Promise<LoadMeasurement[]> {
     const { dataDir, rounds, tls } = this.#options;
     const progress = this.#progress;
-    const clusters: Cluster[] = [];
+    const running: Running[] = [];
     const certificates = mkdtempSync(join(tmpdir(), "zoetrope-bench-tls-"));
     try {
       const settings = tls ? tlsSettings(certificates) : [];
       for (const system of this.#systems) {
         progress.doing(`starting ${servers} × ${system.name}`);
-        clusters.push(await Cluster.start(system, { servers, settings, directory: dataDir ?? tmpdir() }));
+        running.push({ system, ensemble: await startSystem(system, { servers, settings, parentDir: dataDir }) });
       }
-      for (const cluster of clusters) await this.#warm(cluster, warmUpOf(servers));
+      for (const one of running) await this.#warm(one, warmUpOf(servers));
       let prepared = "";
       for (const scenario of scenarios) {
         const wanted = JSON.stringify({ ...scenario.work, readPercent: 0 });
         // Most scenarios use the same znodes as the warm-up.
-        for (const cluster of wanted === prepared ? [] : clusters) await prepare(cluster, scenario);
+        for (const { ensemble } of wanted === prepared ? [] : running) await prepare(ensemble, scenario);
         prepared = wanted;
         for (let round = 1; round <= rounds; round++) {
-          await this.#round(clusters, scenario, round).catch((error: Error) => {
+          await this.#round(running, scenario, round).catch((error: Error) => {
             progress.failed(scenario.title, error);
             process.exitCode = 1;
           });
         }
       }
     } finally {
-      await Promise.all(clusters.map((cluster) => cluster.stop()));
+      await Promise.all(running.map(({ ensemble }) => stopSystem(ensemble)));
       rmSync(certificates, { recursive: true, force: true });
     }
     return this.#measured;
   }
 
-  async #warm(cluster: Cluster, scenario: LoadScenario): Promise<void> {
-    await prepare(cluster, scenario);
-    this.#progress.doing(`warm-up · ${cluster.system.name}`);
+  async #warm(one: Running, scenario: LoadScenario): Promise<void> {
+    await prepare(one.ensemble, scenario);
+    this.#progress.doing(`warm-up · ${one.system.name}`);
     const windowMs = warmUpMs(this.#systems.length);
-    await this.#measure(cluster, scenario, { warmUpMs: 0, windowMs });
-    this.#progress.advance(CLUSTER_SECONDS + windowMs / 1000);
+    await this.#measure(one, scenario, { warmUpMs: 0, windowMs });
+    this.#progress.advance(ENSEMBLE_SECONDS + windowMs / 1000);
   }
 
-  async #round(clusters: readonly Cluster[], scenario: LoadScenario, round: number): Promise<void> {
+  async #round(running: readonly Running[], scenario: LoadScenario, round: number): Promise<void> {
     const { rounds, seconds } = this.#options;
-    for (const cluster of clusters) {
-      const what = `${scenario.title} · ${round}/${rounds} · ${cluster.system.name}`;
+    for (const one of running) {
+      const what = `${scenario.title} · ${round}/${rounds} · ${one.system.name}`;
       this.#progress.doing(what);
       const lengths = { warmUpMs: WARM_UP_MS, windowMs: seconds * 1000 };
-      const measurement = await this.#measure(cluster, scenario, lengths);
+      const measurement = await this.#measure(one, scenario, lengths);
       this.#measured.push(measurement);
       this.#progress.load(what, measurement);
     }
-    this.#progress.advance(roundSeconds(clusters.length, seconds));
+    this.#progress.advance(roundSeconds(running.length, seconds));
   }
 
   async #measure(
-    cluster: Cluster,
+    { system, ensemble }: Running,
     scenario: LoadScenario,
     run: { readonly warmUpMs: number; readonly windowMs: number },
   ): Promise<LoadMeasurement> {
     const { work, sessions, outstanding } = scenario;
-    const { ports, pids, system } = cluster;
+    const { ports, pids } = ensemble;
     const { warmUpMs: warmUp, windowMs } = run;
     let stalls: Stalls | null = null;
     let stepsBefore: number | null = null;
@@ -152,12 +154,12 @@ class LoadGroup {
       { kind: "load", ports, pids, tls, work, sessions, outstanding, ratePerSecond, warmUpMs: warmUp, windowMs },
       {
         opens: async () => {
-          stepsBefore = await cluster.chartSteps();
-          cluster.watchStalls();
+          stepsBefore = await chartStepsOf(ensemble);
+          watchStalls(ensemble);
         },
         closes: async () => {
-          stalls = await cluster.stalls();
-          const steps = await cluster.chartSteps();
+          stalls = await stallsOf(ensemble);
+          const steps = await chartStepsOf(ensemble);
           chartSteps = steps === null || stepsBefore === null ? null : steps - stepsBefore;
         },
       },
@@ -182,8 +184,13 @@ class LoadGroup {
   }
 }
 
-async function prepare(cluster: Cluster, { work }: LoadScenario): Promise<void> {
-  await runLoad({ kind: "prepare", ports: cluster.ports, work });
+interface Running {
+  readonly system: System;
+  readonly ensemble: Ensemble;
+}
+
+async function prepare(ensemble: Ensemble, { work }: LoadScenario): Promise<void> {
+  await runLoad({ kind: "prepare", ports: ensemble.ports, work });
 }
 
 async function runEvents(

@@ -2,8 +2,9 @@
  * Does a client with thousands of outstanding requests delay another one? The other client sends a read and a write in
  * turn, one at a time, while the busy one works every other second.
  */
-import { fork } from "node:child_process";
+
 import { fileURLToPath } from "node:url";
+import { execaNode } from "execa";
 import { sleep } from "../../linearizability/cluster/until.ts";
 import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
@@ -40,14 +41,14 @@ export async function measureFairness(
   const session = await WireSession.open({ port, timeoutMs: 10_000 });
   const ask = asker(session);
   await ask(create(PATH));
-  const child = fork(BUSY, [String(busyPort), busy]);
-  await new Promise((resolve) => child.once("message", resolve));
+  const child = execaNode(BUSY, [String(busyPort), busy], { ipc: true, stdio: "inherit", reject: false });
+  await child.getOneMessage();
   const alone = KINDS.map((): number[] => []);
   const besides = KINDS.map((): number[] => []);
   const work = KINDS.map((): number[] => []);
   for (let round = 0; round < 2 * ROUNDS; round++) {
     const beside = round % 2 === 1;
-    child.send(beside);
+    await child.sendMessage(beside);
     await sleep(SETTLE_MS);
     const endMs = performance.now() + ROUND_MS;
     while (performance.now() < endMs) {
@@ -58,9 +59,8 @@ export async function measureFairness(
       }
     }
   }
-  const exited = new Promise((resolve) => child.once("exit", resolve));
   child.kill("SIGKILL");
-  await exited;
+  await child;
   session.drop();
   return KINDS.map(([kind], at) => ({
     kind,

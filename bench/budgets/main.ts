@@ -2,12 +2,11 @@
  * `npm run check:budgets`: clients and peers with expensive requests, next to a well-behaved client. Is anybody
  * affected by another's requests?
  */
-import { fork } from "node:child_process";
-import { readFileSync } from "node:fs";
+
 import { constants, setPriority } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Option } from "@commander-js/extra-typings";
+import { execaNode } from "execa";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
@@ -132,8 +131,7 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   const sampling = setInterval(() => {
     most = Math.max(most, residentOf(pids));
   }, SAMPLE_MS);
-  const { electionPort } = peerPorts(asked.directory);
-  const { quorumPort } = peerPorts(leader.directory);
+  const [electionPort, quorumPort] = [asked.ports.election, leader.ports.quorum];
   const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
   const startedMs = performance.now();
   const place = { clientPort: asked.clientPort, electionPort, quorumPort, observerPid, adminPort, metricsPort };
@@ -181,20 +179,14 @@ function shown({ workMs, waitsMs }: Testimony): string {
 }
 
 /** Returns null if it did not finish within two minutes. */
-function ask(cost: Cost, place: Omit<Place, "prepared">, prepared: () => void): Promise<Answers | null> {
-  return new Promise((resolve) => {
-    const child = fork(CULPRIT, [cost.name, JSON.stringify(place)]);
-    const timer = setTimeout(() => child.kill("SIGKILL"), PATIENCE_MS);
-    let answers: Answers | null = null;
-    child.on("message", (message) => {
-      if (message === "prepared") prepared();
-      else answers = message as Answers;
-    });
-    child.on("exit", () => {
-      clearTimeout(timer);
-      resolve(answers);
-    });
-  });
+async function ask(cost: Cost, place: Omit<Place, "prepared">, prepared: () => void): Promise<Answers | null> {
+  const options = { ipc: true, stdio: "inherit", timeout: PATIENCE_MS, killSignal: "SIGKILL", reject: false } as const;
+  let answers: Answers | null = null;
+  for await (const message of execaNode(CULPRIT, [cost.name, JSON.stringify(place)], options).getEachMessage()) {
+    if (message === "prepared") prepared();
+    else answers = message as Answers;
+  }
+  return answers;
 }
 
 function prioritize(priority: number): void {
@@ -203,15 +195,6 @@ function prioritize(priority: number): void {
   } catch {
     // Requires root.
   }
-}
-
-/** The ports of the server with this directory; 0 for a standalone server. */
-function peerPorts(directory: string): Pick<Place, "quorumPort" | "electionPort"> {
-  const id = readFileSync(join(directory, "myid"), "utf8").trim();
-  const line = new RegExp(`^server\\.${id}=127\\.0\\.0\\.1:(\\d+):(\\d+)`, "m").exec(
-    readFileSync(join(directory, "zoo.cfg"), "utf8"),
-  );
-  return { quorumPort: Number(line?.[1] ?? 0), electionPort: Number(line?.[2] ?? 0) };
 }
 
 function residentOf(pids: readonly number[]): number {

@@ -8,7 +8,7 @@ import { UsageError } from "../../src/cli/command-line.ts";
 import { thisMachine } from "../machine.ts";
 import type { CompareOptions } from "../options.ts";
 import { BASELINE, CHECKOUT, HISTORY, RESULTS } from "../paths.ts";
-import { revision, zoetrope } from "../systems/zoetrope.ts";
+import { revision, zoetrope } from "../systems/system.ts";
 import { compare } from "./compare.ts";
 import { entryOf, remember } from "./history.ts";
 import { changesTable, comparisonPage, conclusionOf } from "./report.ts";

@@ -3,10 +3,12 @@
  * until every figure is decided or the time is over. The measure is CPU time per request, which other processes on the
  * machine influence little, and both revisions equally.
  */
+
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { TurnsLoad, TurnsOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
-import { Cluster, type System } from "../systems/system.ts";
+import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { Headline } from "./headlines.ts";
 import { type Estimate, estimateOf } from "./statistics.ts";
 
@@ -68,15 +70,14 @@ class Series {
 /** @throws Error if servers do not start or refuse requests */
 export async function lookAt(headlines: readonly Headline[], sides: Sides, options: LookOptions): Promise<Measured[]> {
   const { goesOn, dataDir, isDecided, doing } = options;
-  const pairs = new Map<number, Cluster[]>();
-  const place = dataDir === null ? {} : { directory: dataDir };
+  const pairs = new Map<number, Ensemble[]>();
   const started = [...new Set(headlines.map(({ servers }) => servers))].flatMap((servers) =>
     [sides.now, sides.before].map(async (system, index) => {
-      const cluster = await Cluster.start(system, { servers, settings: SETTINGS, ...place });
+      const ensemble = await startSystem(system, { servers, settings: SETTINGS, parentDir: dataDir });
       const pair = pairs.get(servers) ?? [];
-      pair[index] = cluster;
+      pair[index] = ensemble;
       pairs.set(servers, pair);
-      await prepare(cluster, headlines);
+      await prepare(ensemble, headlines);
     }),
   );
   doing("starting servers of both");
@@ -94,13 +95,13 @@ export async function lookAt(headlines: readonly Headline[], sides: Sides, optio
     }
     return series.map(({ measured }) => measured);
   } finally {
-    await Promise.all([...pairs.values()].flat().map((cluster) => cluster.stop()));
+    await Promise.all([...pairs.values()].flat().map((ensemble) => stopSystem(ensemble)));
   }
 }
 
 /** Creates the znodes that the loads need. */
-async function prepare({ ports, members }: Cluster, headlines: readonly Headline[]): Promise<void> {
-  const own = headlines.filter(({ servers }) => servers === members.length).map(({ work }) => work);
+async function prepare({ ports }: Ensemble, headlines: readonly Headline[]): Promise<void> {
+  const own = headlines.filter(({ servers }) => servers === ports.length).map(({ work }) => work);
   const [first] = own;
   if (first !== undefined) await runLoad({ kind: "prepare", ports, work: first });
   const ephemerals = own.find(({ kind }) => kind === "ephemerals");
@@ -109,7 +110,7 @@ async function prepare({ ports, members }: Cluster, headlines: readonly Headline
 
 /** Both revisions at the same time, since nothing is measured yet. */
 async function warmUp(
-  pairs: ReadonlyMap<number, readonly Cluster[]>,
+  pairs: ReadonlyMap<number, readonly Ensemble[]>,
   headlines: readonly Headline[],
   side: number,
 ): Promise<void> {
@@ -119,7 +120,7 @@ async function warmUp(
 
 /** Cost in each round, by headline, then by revision. */
 async function costsOf(
-  pairs: ReadonlyMap<number, readonly Cluster[]>,
+  pairs: ReadonlyMap<number, readonly Ensemble[]>,
   headlines: readonly Headline[],
   rounds: number,
 ): Promise<TurnsOutcome["micros"]> {

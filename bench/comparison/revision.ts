@@ -2,15 +2,15 @@
  * Checks out another revision of this project into its own folder and builds it there. The result is kept for later
  * runs.
  */
-import { execFileSync, spawnSync } from "node:child_process";
+
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { CHECKOUT, REVISIONS } from "../paths.ts";
 
 /** Packages that influence a build or a server. */
 const PACKAGES = ["typescript", "rolldown", "xstate"];
-const MOST_BYTES = 2 ** 30;
 
 export interface BuiltRevision {
   readonly directory: string;
@@ -34,8 +34,10 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   rmSync(unfinished, { recursive: true, force: true });
   mkdirSync(unfinished, { recursive: true });
   try {
-    const archive = execFileSync("git", ["-C", CHECKOUT, "archive", "--format=tar", commit], { maxBuffer: MOST_BYTES });
-    run("tar", ["-x", "-C", unfinished], unfinished, archive);
+    const archive = join(unfinished, "sources.tar");
+    run("git", ["archive", "--output", archive, commit], CHECKOUT);
+    run("tar", ["-xf", archive], unfinished);
+    rmSync(archive);
     packagesFor(unfinished);
     run(process.execPath, [join("bin", "build.js")], unfinished);
     renameSync(unfinished, directory);
@@ -65,18 +67,13 @@ interface Lock {
   readonly packages: Readonly<Record<string, { readonly version?: string }>>;
 }
 
-function run(command: string, args: readonly string[], cwd: string, input?: Buffer): void {
-  const { status, stdout, stderr, error } = spawnSync(command, args, {
-    cwd,
-    ...(input === undefined ? {} : { input }),
-  });
-  if (status === 0) return;
-  const said = error?.message ?? `${stdout}${stderr}`.trim();
-  throw new UsageError(`The other revision cannot be built: ${[command, ...args].join(" ")} failed.\n${said}`);
+function run(command: string, args: readonly string[], cwd: string): void {
+  const { failed, message } = execaSync(command, args, { cwd, reject: false });
+  if (failed) throw new UsageError(`The other revision cannot be built. ${message}`);
 }
 
 /** Returns null if the command failed. */
 function git(...args: string[]): string | null {
-  const { status, stdout } = spawnSync("git", ["-C", CHECKOUT, ...args], { encoding: "utf8" });
-  return status === 0 ? stdout.trim() : null;
+  const { failed, stdout } = execaSync("git", ["-C", CHECKOUT, ...args], { reject: false });
+  return failed ? null : stdout;
 }

@@ -1,9 +1,10 @@
 /**
  * Cost of a start, and memory of a newly started server: single servers of both revisions, started at the same time.
  */
-import { cpuSeconds } from "../load/process-usage.ts";
+
+import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { median } from "../measurement.ts";
-import { Cluster, type System } from "../systems/system.ts";
+import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { LookOptions, Measured, Sides } from "./in-turns.ts";
 import { estimateOf } from "./statistics.ts";
 
@@ -47,11 +48,11 @@ export async function lookAtStarts({ now, before }: Sides, options: LookOptions)
 }
 
 async function startOnce(system: System, dataDir: string | null): Promise<Start> {
-  const cluster = await Cluster.start(system, { servers: 1, ...(dataDir === null ? {} : { directory: dataDir }) });
+  const ensemble = await startSystem(system, { servers: 1, parentDir: dataDir });
   try {
-    const member = cluster.members[0]!;
-    return { cpuMs: cpuSeconds(member.pid) * 1000, bytes: member.memory };
+    const server = ensemble.servers[0]!;
+    return { cpuMs: cpuSeconds(server.pid) * 1000, bytes: residentBytes(server.pid) };
   } finally {
-    await cluster.stop();
+    await stopSystem(ensemble);
   }
 }

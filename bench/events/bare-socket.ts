@@ -2,13 +2,13 @@
 
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
-import { bareSocket } from "../systems/zoetrope.ts";
-import { type Event, figure, result, withCluster } from "./event.ts";
+import { bareSocket } from "../systems/system.ts";
+import { type Event, figure, result, withEnsemble } from "./event.ts";
 
 const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
 
 export const bareSocketLoop: Event = (context) =>
-  withCluster({ ...context, system: bareSocket() }, { servers: 1 }, async ({ ports, pids }) => {
+  withEnsemble({ ...context, system: bareSocket() }, { servers: 1 }, async ({ ports, pids }) => {
     const measure = (outstanding: number) => {
       const shape = { sessions: 50, outstanding, warmUpMs: 700, windowMs: 2000, ratePerSecond: null };
       return runLoad({ kind: "load", ports, pids, work, ...shape });

@@ -1,12 +1,15 @@
 /** The context of events, and functions that several of them use. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import type { Work } from "../load/load-requests.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventMeasurement, Figure, Unit } from "../measurement.ts";
+import { watchStalls } from "../probe/probe-client.ts";
 import type { EventScenario } from "../scenarios.ts";
-import { Cluster, type ClusterOptions, type System } from "../systems/system.ts";
+import { type System, startSystem, stopSystem } from "../systems/system.ts";
 
 export interface EventContext {
   readonly system: System;
@@ -17,7 +20,7 @@ export interface EventContext {
   readonly seed: () => Promise<Seed>;
 }
 
-/** Puts the snapshot into a member's dataDir. */
+/** Puts the snapshot into a server's dataDir. */
 export interface Seed {
   readonly nodes: number;
   into(dataDir: string): void;
@@ -35,17 +38,17 @@ export function result({ system, scenario }: EventContext, figures: readonly Fig
   return { kind: "event", scenario: scenario.name, system: system.name, figures };
 }
 
-/** Runs `body` on a new cluster, which is stopped afterwards. */
-export async function withCluster<T>(
+/** Runs `body` on a new ensemble, which is stopped afterwards. */
+export async function withEnsemble<T>(
   { system, dataDir }: EventContext,
-  options: Omit<ClusterOptions, "directory">,
-  body: (cluster: Cluster) => Promise<T>,
+  options: EnsembleOptions,
+  body: (ensemble: Ensemble) => Promise<T>,
 ): Promise<T> {
-  const cluster = await Cluster.start(system, dataDir === null ? options : { ...options, directory: dataDir });
+  const ensemble = await startSystem(system, { ...options, parentDir: dataDir });
   try {
-    return await body(cluster);
+    return await body(ensemble);
   } finally {
-    await cluster.stop();
+    await stopSystem(ensemble);
   }
 }
 
@@ -58,19 +61,19 @@ export interface Burst {
   readonly ratePerSecond?: number;
 }
 
-export function burst(cluster: Cluster, { work, sessions, outstanding, ...rest }: Burst): Promise<LoadOutcome> {
+export function burst(ensemble: Ensemble, { work, sessions, outstanding, ...rest }: Burst): Promise<LoadOutcome> {
   const { windowMs, warmUpMs = 0, ratePerSecond = null } = rest;
-  const { ports, pids } = cluster;
+  const { ports, pids } = ensemble;
   return runLoad(
     { kind: "load", ports, pids, work, sessions, outstanding, windowMs, warmUpMs, ratePerSecond },
-    { opens: () => cluster.watchStalls() },
+    { opens: () => watchStalls(ensemble) },
   );
 }
 
 /** Creates the znodes, and gives a JVM time to compile the code that will be measured. */
-export async function warm(cluster: Cluster, work: Work, windowMs: number): Promise<void> {
-  await runLoad({ kind: "prepare", ports: cluster.ports, work });
-  await burst(cluster, { work, sessions: 30, outstanding: 10, windowMs });
+export async function warm(ensemble: Ensemble, work: Work, windowMs: number): Promise<void> {
+  await runLoad({ kind: "prepare", ports: ensemble.ports, work });
+  await burst(ensemble, { work, sessions: 30, outstanding: 10, windowMs });
 }
 
 export function smallWork(readPercent: number, nodes = 1000): Work {

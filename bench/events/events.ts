@@ -1,9 +1,10 @@
 /** The events by name. */
-import { execFileSync } from "node:child_process";
+
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { execaSync } from "execa";
 import type { EventName } from "../scenarios.ts";
 import { bareSocketLoop } from "./bare-socket.ts";
 import type { Event, Seed } from "./event.ts";
@@ -45,7 +46,7 @@ export class SeedFile {
   async get(): Promise<Seed> {
     if (this.#directory === null) {
       this.#directory = mkdtempSync(join(this.#parent, "zoetrope-seed-"));
-      execFileSync(process.execPath, [SEEDER, this.#directory, String(SEED_NODES), String(SEED_BYTES)]);
+      execaSync(process.execPath, [SEEDER, this.#directory, String(SEED_NODES), String(SEED_BYTES)]);
     }
     const from = this.#directory;
     return { nodes: SEED_NODES, into: (dataDir) => linkInto(from, join(dataDir, "version-2")) };

@@ -1,8 +1,10 @@
 /** kill -9 of the leader under load: how long no write is acknowledged, and when every session is served again. */
+
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { runLoad } from "../load/run-load.ts";
 import { type EventMeasurement, median, type Timeline } from "../measurement.ts";
-import type { Cluster } from "../systems/system.ts";
-import { type Event, type EventContext, figure, result, smallWork, warm, withCluster } from "./event.ts";
+import { START_TIMEOUT_MS } from "../systems/system.ts";
+import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const SESSIONS = 60;
 const KILLS = 3;
@@ -21,12 +23,12 @@ interface Fall {
 }
 
 export const failover: Event = (context) =>
-  withCluster(context, { servers: 3 }, (cluster) => killLeaders(context, cluster));
+  withEnsemble(context, { servers: 3 }, (ensemble) => killLeaders(context, ensemble));
 
-async function killLeaders(context: EventContext, cluster: Cluster): Promise<EventMeasurement> {
-  await warm(cluster, smallWork(50), WARM_MS);
+async function killLeaders(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
+  await warm(ensemble, smallWork(50), WARM_MS);
   const falls: Fall[] = [];
-  for (let i = 0; i < KILLS; i++) falls.push(await killLeader(cluster));
+  for (let i = 0; i < KILLS; i++) falls.push(await killLeader(ensemble));
   const nextMs = median(falls.map((fall) => fall.nextMs));
   const typical = falls.find((fall) => fall.nextMs === nextMs) ?? falls[0];
   return {
@@ -40,17 +42,16 @@ async function killLeaders(context: EventContext, cluster: Cluster): Promise<Eve
   };
 }
 
-async function killLeader(cluster: Cluster): Promise<Fall> {
-  const { ports, members } = cluster;
-  const leader = members[await cluster.leader()];
-  if (leader === undefined) throw new Error("Nobody leads");
+async function killLeader(ensemble: Ensemble): Promise<Fall> {
+  const { ports } = ensemble;
+  const leader = await ensemble.leader(0);
   const outcome = await runLoad(
     { kind: "failover", ports, sessions: SESSIONS, watchMs: WATCH_MS },
-    { opens: () => leader.kill() },
+    { opens: () => void leader.kill() },
   );
   await leader.ended;
   leader.start();
-  await Promise.all(members.map((member) => member.serves()));
+  await Promise.all(ensemble.servers.map((server) => server.serves(START_TIMEOUT_MS)));
   await new Promise((wake) => setTimeout(wake, BETWEEN_MS));
   const served = outcome.servedMs.filter((ms) => ms !== null);
   return {

@@ -1,10 +1,12 @@
 /** Events with many sessions and many watches. */
+
 import { Histogram } from "../load/histogram.ts";
 import type { WatchOutcome } from "../load/jobs/job.ts";
-import { cpuSeconds } from "../load/process-usage.ts";
+import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { percentilesOf } from "../measurement.ts";
-import { type Event, type EventContext, figure, fileLimit, result, smallWork, warm, withCluster } from "./event.ts";
+import { isProbed, liveMemory } from "../probe/probe-client.ts";
+import { type Event, type EventContext, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const STORM = 5000;
 const AT_ONCE = 500;
@@ -18,10 +20,10 @@ const FAN_OUT_ROUNDS = 5;
 const WATCHES = 100_000;
 
 export const storm: Event = (context) =>
-  withCluster(context, { servers: 1 }, async (cluster) => {
-    const { ports } = cluster;
-    await warm(cluster, smallWork(50), WARM_MS);
-    const pid = cluster.pids[0] as number;
+  withEnsemble(context, { servers: 1 }, async (ensemble) => {
+    const { ports } = ensemble;
+    await warm(ensemble, smallWork(50), WARM_MS);
+    const pid = ensemble.pids[0] as number;
     const cpuBefore = cpuSeconds(pid);
     let cpu = 0;
     const opens = () => {
@@ -42,16 +44,15 @@ export const storm: Event = (context) =>
   });
 
 export const idle: Event = (context) =>
-  withCluster(context, { servers: 1 }, async (cluster) => {
-    const { ports } = cluster;
-    const [member] = cluster.members;
-    if (member === undefined) throw new Error("No server");
+  withEnsemble(context, { servers: 1 }, async (ensemble) => {
+    const { ports } = ensemble;
+    const server = ensemble.server(1);
     const count = Math.min(IDLE, fileLimit() - OTHER_FILES);
     // Excludes one-time costs of the first sessions from the cost per session.
     await runLoad({ kind: "sessions", ports, count: 500, atOnce: 100, holdMs: 500 });
-    const live = () => (context.system.probed ? member.liveMemory() : Promise.resolve(Number.NaN));
+    const live = () => (isProbed(ensemble) ? liveMemory(server) : Promise.resolve(Number.NaN));
     const liveBefore = await live();
-    const before = member.memory;
+    const before = residentBytes(server.pid);
     let after = 0;
     let liveAfter = 0;
     let cpuBefore = 0;
@@ -60,11 +61,11 @@ export const idle: Event = (context) =>
       { kind: "sessions", ports, count, atOnce: AT_ONCE, holdMs: IDLE_MS },
       {
         opens: () => {
-          cpuBefore = cpuSeconds(member.pid);
+          cpuBefore = cpuSeconds(server.pid);
         },
         closes: async () => {
-          cpu = cpuSeconds(member.pid) - cpuBefore;
-          after = member.memory;
+          cpu = cpuSeconds(server.pid) - cpuBefore;
+          after = residentBytes(server.pid);
           liveAfter = await live();
         },
       },
@@ -73,22 +74,22 @@ export const idle: Event = (context) =>
     return result(context, [
       figure("idle sessions", count, ""),
       figure("resident memory per idle session", each(after - before), "bytes"),
-      ...(context.system.probed ? [figure("live memory per idle session", each(liveAfter - liveBefore), "bytes")] : []),
+      ...(isProbed(ensemble) ? [figure("live memory per idle session", each(liveAfter - liveBefore), "bytes")] : []),
       figure("server CPU while all are idle, of a core", cpu / (IDLE_MS / 1000), ""),
     ]);
   });
 
 export const fanOut: Event = (context) =>
-  withCluster(context, { servers: 1 }, async (cluster) => {
-    const { ports } = cluster;
+  withEnsemble(context, { servers: 1 }, async (ensemble) => {
+    const { ports } = ensemble;
     const watchers = Math.min(WATCHERS, fileLimit() - OTHER_FILES);
     const outcome = await runLoad({ kind: "fan-out", ports, watchers, rounds: FAN_OUT_ROUNDS });
     return watchResult(context, outcome, "write until a watcher is told");
   });
 
 export const watches: Event = (context) =>
-  withCluster(context, { servers: 1 }, async (cluster) => {
-    const { ports } = cluster;
+  withEnsemble(context, { servers: 1 }, async (ensemble) => {
+    const { ports } = ensemble;
     const outcome = await runLoad({ kind: "distinct-watches", ports, sessions: 100, watches: WATCHES });
     return watchResult(context, outcome, "writes that fire a watch");
   });

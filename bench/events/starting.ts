@@ -3,12 +3,16 @@
  * tree.
  */
 
-import { until } from "../../linearizability/cluster/until.ts";
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { sleep, until } from "../../linearizability/cluster/until.ts";
 import { Histogram } from "../load/histogram.ts";
+import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
+import { WireSession } from "../load/wire-session.ts";
 import { type EventMeasurement, median, percentilesOf } from "../measurement.ts";
-import type { Member } from "../systems/member.ts";
-import type { Cluster } from "../systems/system.ts";
+import { stallsOf } from "../probe/probe-client.ts";
+import { START_TIMEOUT_MS } from "../systems/system.ts";
 import {
   burst,
   type Event,
@@ -18,7 +22,7 @@ import {
   smallWork,
   snapshotsIn,
   warm,
-  withCluster,
+  withEnsemble,
 } from "./event.ts";
 
 const STARTS = 5;
@@ -36,14 +40,16 @@ const READ_WINDOW_MS = 1500;
 const READ_ROUNDS = 3;
 
 /** Time in ms from the start of the process, after a kill -9, to the first established session. */
-async function restartMs(cluster: Cluster): Promise<number> {
-  const [member] = cluster.members;
-  if (member === undefined) throw new Error("No server");
-  member.kill();
-  await member.ended;
+async function restartMs(ensemble: Ensemble): Promise<number> {
+  const server = ensemble.server(1);
+  await server.kill();
   const startedMs = performance.now();
-  member.start();
-  await member.greets();
+  server.start();
+  const options = { port: server.clientPort, timeoutMs: 10_000, patienceMs: 2000 };
+  // `pid` throws if the server has ended.
+  const open = () => server.pid > 0 && WireSession.open(options).catch(() => null);
+  const session = await until("a session", open, { timeoutMs: START_TIMEOUT_MS, everyMs: 2 });
+  void session.close();
   return performance.now() - startedMs;
 }
 
@@ -53,31 +59,31 @@ function unprobed(context: EventContext): EventContext {
 }
 
 export const start: Event = (context) =>
-  withCluster(unprobed(context), { servers: 1 }, async (cluster) => {
+  withEnsemble(unprobed(context), { servers: 1 }, async (ensemble) => {
     const times: number[] = [];
-    for (let i = 0; i < STARTS; i++) times.push(await restartMs(cluster));
-    await settle();
-    const started = memoryOf(cluster);
-    await warm(cluster, smallWork(50), LOADED_MS);
-    await settle();
+    for (let i = 0; i < STARTS; i++) times.push(await restartMs(ensemble));
+    await sleep(SETTLE_MS);
+    const started = memoryOf(ensemble);
+    await warm(ensemble, smallWork(50), LOADED_MS);
+    await sleep(SETTLE_MS);
     return result(context, [
       figure("start to first answer, empty", median(times), "ms"),
       figure("resident memory, just started", started, "bytes"),
-      figure("resident memory, empty, after a load", memoryOf(cluster), "bytes"),
+      figure("resident memory, empty, after a load", memoryOf(ensemble), "bytes"),
     ]);
   });
 
 export const recovery: Event = async (context) => {
   const seed = await context.seed();
-  return withCluster(unprobed(context), { servers: 1, seed: (dataDir) => seed.into(dataDir) }, async (cluster) => {
+  return withEnsemble(unprobed(context), { servers: 1, seed: (dataDir) => seed.into(dataDir) }, async (ensemble) => {
     const work = smallWork(0, LOGGED_AFTER_SNAPSHOT);
-    await runLoad({ kind: "prepare", ports: cluster.ports, work, only: "values" });
+    await runLoad({ kind: "prepare", ports: ensemble.ports, work, only: "values" });
     const times: number[] = [];
-    for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(cluster));
-    await settle();
+    for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(ensemble));
+    await sleep(SETTLE_MS);
     return result(context, [
       figure("start to first answer, 1 million znodes", median(times), "ms"),
-      figure("resident memory, 1 million znodes", memoryOf(cluster), "bytes"),
+      figure("resident memory, 1 million znodes", memoryOf(ensemble), "bytes"),
     ]);
   });
 };
@@ -85,22 +91,25 @@ export const recovery: Event = async (context) => {
 export const snapshot: Event = async (context) => {
   const seed = await context.seed();
   const settings = ["snapCount=20000"];
-  return withCluster(context, { servers: 1, settings, seed: (dataDir) => seed.into(dataDir) }, (cluster) =>
-    snapshotWhileServing(context, cluster, seed.nodes),
+  return withEnsemble(context, { servers: 1, settings, seed: (dataDir) => seed.into(dataDir) }, (ensemble) =>
+    snapshotWhileServing(context, ensemble, seed.nodes),
   );
 };
 
-async function snapshotWhileServing(context: EventContext, cluster: Cluster, nodes: number): Promise<EventMeasurement> {
-  const [member] = cluster.members;
-  if (member === undefined) throw new Error("No server");
+async function snapshotWhileServing(
+  context: EventContext,
+  ensemble: Ensemble,
+  nodes: number,
+): Promise<EventMeasurement> {
+  const server = ensemble.server(1);
   // Only reads, so that no snapshot is taken before the measurement begins.
-  await burst(cluster, { work: smallWork(100, nodes), sessions: 30, outstanding: 10, windowMs: 3000 });
-  const before = snapshotsIn(member.home).length;
+  await burst(ensemble, { work: smallWork(100, nodes), sessions: 30, outstanding: 10, windowMs: 3000 });
+  const before = snapshotsIn(server.dataDir).length;
   const windowMs = SNAPSHOT_WINDOW_MS;
   const work = smallWork(50, nodes);
-  const outcome = await burst(cluster, { work, sessions: 50, outstanding: 1, windowMs, ratePerSecond: SNAPSHOT_RATE });
-  const stalls = await cluster.stalls();
-  const taken = await snapshotsAfter(member, before);
+  const outcome = await burst(ensemble, { work, sessions: 50, outstanding: 1, windowMs, ratePerSecond: SNAPSHOT_RATE });
+  const stalls = await stallsOf(ensemble);
+  const taken = await snapshotsAfter(server, before);
   const reads = percentilesOf(Histogram.from(outcome.reads));
   return result(context, [
     figure("snapshots taken", taken, ""),
@@ -117,16 +126,16 @@ async function snapshotWhileServing(context: EventContext, cluster: Cluster, nod
 }
 
 /** On a busy machine, the snapshot may end after the measurement. */
-async function snapshotsAfter({ home }: Member, before: number): Promise<number> {
-  const ask = () => snapshotsIn(home).length > before;
+async function snapshotsAfter({ dataDir }: ServerProcess, before: number): Promise<number> {
+  const ask = () => snapshotsIn(dataDir).length > before;
   await until("a snapshot", ask, { timeoutMs: SNAPSHOT_PATIENCE_MS, everyMs: 200 }).catch(() => {});
-  return snapshotsIn(home).length - before;
+  return snapshotsIn(dataDir).length - before;
 }
 
 export const largeTree: Event = async (context) => {
   const seed = await context.seed();
-  return withCluster(context, { servers: 1, seed: (dataDir) => seed.into(dataDir) }, (large) =>
-    withCluster(context, { servers: 1 }, async (small) => {
+  return withEnsemble(context, { servers: 1, seed: (dataDir) => seed.into(dataDir) }, (large) =>
+    withEnsemble(context, { servers: 1 }, async (small) => {
       await warm(small, smallWork(100), 2500);
       await burst(large, { work: smallWork(100, seed.nodes), sessions: 30, outstanding: 10, windowMs: 2500 });
       const rates: [number, number][] = [];
@@ -142,16 +151,12 @@ export const largeTree: Event = async (context) => {
   );
 };
 
-async function readRate(cluster: Cluster, nodes: number): Promise<number> {
+async function readRate(ensemble: Ensemble, nodes: number): Promise<number> {
   const shape = { sessions: 50, outstanding: 50, warmUpMs: 300, windowMs: READ_WINDOW_MS };
-  const { operations, seconds } = await burst(cluster, { work: smallWork(100, nodes), ...shape });
+  const { operations, seconds } = await burst(ensemble, { work: smallWork(100, nodes), ...shape });
   return operations / seconds;
 }
 
-function memoryOf(cluster: Cluster): number {
-  return cluster.members[0]?.memory ?? Number.NaN;
-}
-
-function settle(): Promise<void> {
-  return new Promise((wake) => setTimeout(wake, SETTLE_MS));
+function memoryOf(ensemble: Ensemble): number {
+  return residentBytes(ensemble.server(1).pid);
 }

@@ -2,11 +2,14 @@
  * A server ends, with one writer on each other server: how long a write waits, and how many connections end. Either the
  * leader is killed again and again, or all servers are restarted in turn.
  */
+
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import { type EventMeasurement, median } from "../measurement.ts";
-import type { Member } from "../systems/member.ts";
-import type { Cluster } from "../systems/system.ts";
-import { type Event, type EventContext, figure, result, smallWork, warm, withCluster } from "./event.ts";
+import { START_TIMEOUT_MS, STOP_GRACE_MS } from "../systems/system.ts";
+import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const ENDS = 30;
 const WARM_MS = 2500;
@@ -19,36 +22,35 @@ const PATH = "/written";
 
 /** kill -9 of the leader. */
 export const survivingWriters: Event = (context) =>
-  withCluster(context, { servers: 3 }, (cluster) =>
-    measured(context, cluster, "kills", async () => {
-      const leader = cluster.members[await cluster.leader()];
-      if (leader === undefined) throw new Error("Nobody leads");
-      return { member: leader, end: () => leader.kill() };
+  withEnsemble(context, { servers: 3 }, (ensemble) =>
+    measured(context, ensemble, "kills", async () => {
+      const leader = await ensemble.leader(0);
+      return { server: leader, end: () => void leader.kill() };
     }),
   );
 
 /** SIGTERM, one server after the other. */
 export const rollingRestart: Event = (context) =>
-  withCluster(context, { servers: context.scenario.servers }, (cluster) =>
-    measured(context, cluster, "restarts", async (turn) => {
-      const member = cluster.members[turn % cluster.members.length] as Member;
-      return { member, end: () => void member.stop() };
+  withEnsemble(context, { servers: context.scenario.servers }, (ensemble) =>
+    measured(context, ensemble, "restarts", async (turn) => {
+      const server = ensemble.servers[turn % ensemble.servers.length] as ServerProcess;
+      return { server, end: () => void server.stop(STOP_GRACE_MS) };
     }),
   );
 
 interface End {
-  readonly member: Member;
+  readonly server: ServerProcess;
   readonly end: () => void;
 }
 
 async function measured(
   context: EventContext,
-  cluster: Cluster,
+  ensemble: Ensemble,
   what: string,
   next: (turn: number) => Promise<End>,
 ): Promise<EventMeasurement> {
-  await warm(cluster, smallWork(50), WARM_MS);
-  const zk = connect(`127.0.0.1:${cluster.ports[0]}`);
+  await warm(ensemble, smallWork(50), WARM_MS);
+  const zk = connect(`127.0.0.1:${ensemble.ports[0]}`);
   await zk.create(PATH, null);
   await zk.close();
   const gaps: number[] = [];
@@ -56,7 +58,7 @@ async function measured(
   let failed = 0;
   let lost = 0;
   for (let turn = 0; turn < ENDS; turn++) {
-    const writers = await writersDuring(cluster, await next(turn));
+    const writers = await writersDuring(ensemble, await next(turn));
     gaps.push(Math.max(...writers.map(({ gapMs }) => gapMs)));
     closed += writers.filter(({ disconnected }) => disconnected).length;
     failed += writers.reduce((sum, writer) => sum + writer.failed, 0);
@@ -65,24 +67,24 @@ async function measured(
   return result(context, [
     figure(`longest wait for a write, median of the ${what}`, median(gaps), "ms"),
     figure(`slowest of the ${what}`, Math.max(...gaps), "ms"),
-    figure(`connections closed, of ${ENDS * (cluster.members.length - 1)}`, closed, ""),
+    figure(`connections closed, of ${ENDS * (ensemble.servers.length - 1)}`, closed, ""),
     figure("failed writes", failed, ""),
     figure("lost sessions", lost, ""),
   ]);
 }
 
-async function writersDuring({ members }: Cluster, { member, end }: End): Promise<readonly Writer[]> {
-  const writers = members.filter((other) => other !== member).map(({ port }) => new Writer(port));
+async function writersDuring({ servers }: Ensemble, { server, end }: End): Promise<readonly Writer[]> {
+  const writers = servers.filter((other) => other !== server).map(({ clientPort }) => new Writer(clientPort));
   await Promise.all(writers.map((writer) => writer.start()));
-  await passes(BEFORE_MS);
+  await sleep(BEFORE_MS);
   for (const writer of writers) writer.gapMs = 0;
   end();
-  await passes(AFTER_MS);
+  await sleep(AFTER_MS);
   await Promise.all(writers.map((writer) => writer.stop()));
-  await member.ended;
-  member.start();
-  await Promise.all(members.map((each) => each.serves()));
-  await passes(BETWEEN_MS);
+  await server.ended;
+  server.start();
+  await Promise.all(servers.map((each) => each.serves(START_TIMEOUT_MS)));
+  await sleep(BETWEEN_MS);
   return writers;
 }
 
@@ -132,8 +134,4 @@ class Writer {
       last = now;
     }
   }
-}
-
-function passes(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,7 +1,8 @@
 /** What it costs the servers that somebody watches them on the live page. */
+
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { type EventMeasurement, median } from "../measurement.ts";
-import type { Cluster } from "../systems/system.ts";
-import { burst, type Event, type EventContext, figure, result, smallWork, warm, withCluster } from "./event.ts";
+import { burst, type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const WARM_MS = 2500;
 /** Pairs of a turn with the page and one without it. */
@@ -19,14 +20,18 @@ const REQUESTS = [
 ] as const;
 
 export const watched: Event = (context) =>
-  withCluster(context, { servers: 3, admin: true }, (cluster) => measure(context, cluster));
+  withEnsemble(
+    context,
+    { servers: 3, ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`] },
+    (ensemble) => measure(context, ensemble),
+  );
 
-async function measure(context: EventContext, cluster: Cluster): Promise<EventMeasurement> {
-  await warm(cluster, smallWork(50), WARM_MS);
-  const page = new Page(cluster.adminPorts);
+async function measure(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
+  await warm(ensemble, smallWork(50), WARM_MS);
+  const page = new Page(ensemble.servers.map(({ ports }) => ports.admin));
   await page.warm();
-  const reads = await compare(cluster, page, 100);
-  const writes = await compare(cluster, page, 0);
+  const reads = await compare(ensemble, page, 100);
+  const writes = await compare(ensemble, page, 0);
   return result(context, [
     figure("reads: CPU per request, with the page / without", reads.cpu, "×"),
     figure("reads: throughput, with / without", reads.throughput, "×"),
@@ -41,23 +46,23 @@ interface Ratios {
 }
 
 /** @returns medians of the ratios of adjacent turns */
-async function compare(cluster: Cluster, page: Page, readPercent: number): Promise<Ratios> {
+async function compare(ensemble: Ensemble, page: Page, readPercent: number): Promise<Ratios> {
   const pairs: Ratios[] = [];
   for (let pair = 0; pair < PAIRS; pair++) {
     // Every second pair is in reverse order, so that the page does not always come first.
     const isFirst = pair % 2 === 0;
-    const first = await turn(cluster, isFirst ? page : null, readPercent);
-    const second = await turn(cluster, isFirst ? null : page, readPercent);
+    const first = await turn(ensemble, isFirst ? page : null, readPercent);
+    const second = await turn(ensemble, isFirst ? null : page, readPercent);
     const [seen, alone] = isFirst ? [first, second] : [second, first];
     pairs.push({ cpu: seen.cpu / alone.cpu, throughput: seen.throughput / alone.throughput });
   }
   return { cpu: median(pairs.map(({ cpu }) => cpu)), throughput: median(pairs.map(({ throughput }) => throughput)) };
 }
 
-async function turn(cluster: Cluster, page: Page | null, readPercent: number): Promise<Ratios> {
+async function turn(ensemble: Ensemble, page: Page | null, readPercent: number): Promise<Ratios> {
   page?.open();
   try {
-    const { serverCpu, operations, seconds } = await burst(cluster, {
+    const { serverCpu, operations, seconds } = await burst(ensemble, {
       work: smallWork(readPercent),
       sessions: 60,
       outstanding: 20,

@@ -1,6 +1,7 @@
 /** Starts the load generator's process, sends its mission and waits for the result. */
-import { fork } from "node:child_process";
+
 import { fileURLToPath } from "node:url";
+import { execaNode } from "execa";
 import type { FromGenerator, Mission, Moment, OutcomeOf } from "./jobs/job.ts";
 
 const GENERATOR = fileURLToPath(new URL("./generator.js", import.meta.url));
@@ -15,27 +16,24 @@ type Acts = { readonly [M in Moment]?: () => Promise<void> | void };
  * @param acts actions at certain moments of the mission, which waits for them
  * @throws Error if a session failed, or the load did not end in time
  */
-export function runLoad<M extends Mission>(mission: M, acts: Acts = {}): Promise<OutcomeOf[M["kind"]]> {
-  const child = fork(GENERATOR, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
-  return new Promise<OutcomeOf[M["kind"]]>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error("The load does not come to its end")), givenMs(mission));
-    child.on("message", (message: FromGenerator) => {
-      if ("moment" in message) {
-        Promise.resolve(acts[message.moment]?.()).then(() => {
-          if (child.connected) child.send("go on");
-        }, reject);
-        return;
-      }
-      clearTimeout(timer);
-      if ("outcome" in message) resolve(message.outcome as OutcomeOf[M["kind"]]);
-      else reject(new Error(message.failure));
-    });
-    child.once("exit", (code) => {
-      clearTimeout(timer);
-      reject(new Error(`The load generator ended with code ${code}`));
-    });
-    child.send(mission);
-  }).finally(() => child.kill());
+export async function runLoad<M extends Mission>(mission: M, acts: Acts = {}): Promise<OutcomeOf[M["kind"]]> {
+  const child = execaNode(GENERATOR, {
+    stdio: "inherit",
+    ipc: true,
+    ipcInput: mission as object,
+    timeout: Math.ceil(givenMs(mission)),
+    reject: false,
+  });
+  // Leaving the loop closes the channel, which ends the generator.
+  for await (const message of child.getEachMessage() as AsyncIterable<FromGenerator>) {
+    if ("outcome" in message) return message.outcome as OutcomeOf[M["kind"]];
+    if ("failure" in message) throw new Error(message.failure);
+    await acts[message.moment]?.();
+    // If the generator has ended meanwhile, its next message or its exit code gives the reason.
+    await child.sendMessage("go on").catch(() => {});
+  }
+  const { timedOut, exitCode } = await child;
+  throw new Error(timedOut ? "The load does not come to its end" : `The load generator ended with code ${exitCode}`);
 }
 
 function givenMs(mission: Mission): number {

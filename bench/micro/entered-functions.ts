@@ -3,13 +3,16 @@
  * that are called between a request and its answer, and until the server is idle again. Functions that only some of
  * several equal requests enter belong to timers or to rare work, and are not counted.
  */
+
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { Session } from "node:inspector/promises";
-import { connect, createServer, type Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { zooCfg } from "../../linearizability/cluster/zoo-cfg.ts";
 import { argumentsOf, commandLine } from "../../src/cli/command-line.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -29,14 +32,6 @@ const COUNTED_REQUESTS = 5;
 const IDLE_MS = 20;
 const PARENT = "/parent";
 const PATH = `${PARENT}/node`;
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  return typeof address === "object" && address !== null ? address.port : 0;
-}
 
 /** Sends a request, and resolves when the server is idle after its answer. */
 async function exchange(socket: Socket, bytes: Buffer): Promise<void> {
@@ -60,11 +55,10 @@ async function functionsOf(request: Buffer): Promise<string[]> {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-entered-"));
-const port = await freePort();
+const port = (await freePorts(1))[0]!;
 const file = join(directory, "zoo.cfg");
 // With this tick, no timer fires while the functions are counted.
-const settings = [`dataDir=${directory}/data`, "clientPortAddress=127.0.0.1", `clientPort=${port}`, "tickTime=600000"];
-writeFileSync(file, [...settings, "admin.enableServer=false"].join("\n"));
+writeFileSync(file, zooCfg(join(directory, "data"), port, ["tickTime=600000"]));
 const server = await startServer(file);
 const data = dataOf(100);
 const creator = connectClient(`127.0.0.1:${port}`);

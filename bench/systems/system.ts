@@ -1,137 +1,122 @@
 /** The systems to measure: servers of one kind, as processes on this machine. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import type { Stalls } from "../probe/server-probe.ts";
-import { Member } from "./member.ts";
+import { existsSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { execaSync } from "execa";
+import { Authority } from "../../linearizability/cluster/certificates.ts";
+import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "../../linearizability/cluster/installed.ts";
+import { apacheLauncher, entryOf, type Launcher, zoetropeLauncher } from "../../linearizability/cluster/launch.ts";
 
-/** Describes how to start a server from its zoo.cfg. */
 export interface System {
   /** Short name for tables. */
   readonly name: string;
   /** Name with version, for the results. */
   readonly title: string;
-  /** Whether the server contains the probe, which answers over the IPC channel. */
-  readonly probed: boolean;
-  /** The same system without the probe, as users start it. */
+  /** For a system with the probe: the same without it, as users start it. */
   readonly unprobed?: System;
-  command(zooCfg: string): {
-    readonly file: string;
-    readonly args: readonly string[];
-    readonly env?: NodeJS.ProcessEnv;
+  readonly launcher: Launcher;
+}
+
+export const START_TIMEOUT_MS = 120_000;
+export const STOP_GRACE_MS = 10_000;
+/** Settings that are the same for all systems; all others have each system's defaults. */
+const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
+
+export function startSystem({ launcher }: System, { settings = [], ...options }: EnsembleOptions): Promise<Ensemble> {
+  return startEnsemble({ ...options, launcher, settings: [...SETTINGS, ...settings], timeoutMs: START_TIMEOUT_MS });
+}
+
+/** Shuts down gracefully, so that the servers write their CPU profiles. */
+export async function stopSystem(ensemble: Ensemble): Promise<void> {
+  await ensemble.stopAll(STOP_GRACE_MS);
+  await ensemble[Symbol.asyncDispose]();
+}
+
+/** Settings for a client port that accepts both TLS and plain connections. `directory` receives the certificate. */
+export function tlsSettings(directory: string): readonly string[] {
+  return [
+    "client.portUnification=true",
+    `ssl.keyStore.location=${new Authority(directory).issue("server", "/CN=localhost")}`,
+    "ssl.clientAuth=none",
+    // The only connection factory of Apache ZooKeeper that supports TLS.
+    "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
+  ];
+}
+
+const PROBE = new URL("../probe/server-probe.js", import.meta.url).href;
+const PLANTED = new URL("../probe/planted-slowdown.js", import.meta.url).href;
+
+export interface ZoetropeOptions {
+  readonly name?: string;
+  /** Directory in which each server writes a CPU profile when it stops. */
+  readonly profileDir?: string | null;
+  /** The folder that contains src/cli/main.js; default: this checkout's build. */
+  readonly build?: string | null;
+  /** Percentage of additional CPU time per request, to prove that it is noticed. */
+  readonly plantedPercent?: number;
+  /** Whether to load the probe. */
+  readonly probe?: boolean;
+}
+
+/** Zoetrope from a checkout or a build: this one, or another one for comparison. */
+export function zoetrope(checkout: string, options: ZoetropeOptions = {}): System {
+  const directory = resolve(checkout);
+  const planted = options.plantedPercent ?? 0;
+  const build = resolve(options.build ?? join(directory, "build"));
+  // Users run the launcher, which in older revisions starts a bundle; a slowdown cannot be injected there.
+  const launched = !options.build && planted === 0;
+  const main = launched ? join(directory, "bin", "zoetrope") : entryOf(build);
+  if (!existsSync(main)) throw new Error(`${main} does not exist: there is no Zoetrope`);
+  const { profileDir = null } = options;
+  const profiling = profileDir === null ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileDir}`];
+  const probed = options.probe ?? true;
+  const loaded = [...(probed ? [PROBE] : []), ...(planted > 0 ? [PLANTED] : [])].flatMap((url) => ["--import", url]);
+  const what = options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
+  return {
+    name: options.name ?? basename(directory),
+    title: `Zoetrope ${what}${planted > 0 ? ` slowed down by ${planted} %` : ""}, Node ${process.version}`,
+    ...(probed ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
+    launcher: zoetropeLauncher({
+      main,
+      nodeArgs: profiling,
+      ipc: probed,
+      env: {
+        NODE_OPTIONS: [process.env["NODE_OPTIONS"] ?? "", ...loaded].join(" "),
+        ...(planted > 0 ? { PLANTED_PERCENT: String(planted), PLANTED_BUILD: build } : {}),
+      },
+    }),
   };
 }
 
-export interface ClusterOptions {
-  readonly servers: number;
-  /** Directory for data; its disk speed influences the results. */
-  readonly directory?: string;
-  /** Additional lines of zoo.cfg. */
-  readonly settings?: readonly string[];
-  /** Whether the servers have an AdminServer. */
-  readonly admin?: boolean;
-  /** Puts files into a member's dataDir before its first start. */
-  readonly seed?: (dataDir: string) => void;
+/** Apache ZooKeeper with the heap size of zkServer.sh; null if it, or a library for `tls`, is not installed. */
+export function zookeeper(tls = false): System | null {
+  const classPath = tls ? apacheTlsClassPath : apacheClassPath;
+  if (classPath === null) return null;
+  return {
+    name: "zookeeper",
+    title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
+    launcher: apacheLauncher(["-Xmx1000m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath),
+  };
 }
 
-/** Settings that are the same for all systems; all others have each system's defaults. */
-const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "4lw.commands.whitelist=*"];
+/** A bare socket loop in Node that answers reads with constant replies: the cost of the platform itself. */
+export function bareSocket(): System {
+  const main = fileURLToPath(new URL("./bare-socket-server.js", import.meta.url));
+  return {
+    name: "bare-socket",
+    title: `A bare socket loop, Node ${process.version}`,
+    launcher: (zooCfg) => ({ command: process.execPath, args: [main, zooCfg] }),
+  };
+}
 
-/** Clusters whose processes and files must be removed however the bench ends. */
-const running = new Set<Cluster>();
-process.once("exit", () => {
-  for (const cluster of running) cluster.abandon();
-});
-
-export class Cluster {
-  readonly system: System;
-  readonly ports: readonly number[];
-  readonly members: readonly Member[];
-  /** Of the AdminServers, if there are any. */
-  readonly adminPorts: readonly number[];
-  readonly #directory: string;
-
-  private constructor(system: System, members: readonly Member[], directory: string, adminPorts: readonly number[]) {
-    this.system = system;
-    this.members = members;
-    this.adminPorts = adminPorts;
-    this.#directory = directory;
-    this.ports = members.map((member) => member.port);
-  }
-
-  /** Starts the servers in a new directory and waits until all of them serve clients. */
-  static async start(system: System, options: ClusterOptions): Promise<Cluster> {
-    const { servers, settings = [], admin = false, seed } = options;
-    const directory = mkdtempSync(join(options.directory ?? tmpdir(), "zoetrope-bench-"));
-    const ports = await freePorts(servers * 4);
-    const ids = Array.from({ length: servers }, (_, index) => index + 1);
-    const lines = ids.map((id) => `server.${id}=127.0.0.1:${ports[servers + id - 1]}:${ports[2 * servers + id - 1]}`);
-    const members = ids.map((id) => {
-      const ensemble = servers > 1 ? lines : [];
-      const adminServer = ["admin.enableServer=true", `admin.serverPort=${ports[3 * servers + id - 1]}`];
-      const own = new Member({
-        system,
-        id,
-        port: ports[id - 1] as number,
-        home: join(directory, String(id)),
-        settings: [...SETTINGS, ...(admin ? adminServer : ["admin.enableServer=false"]), ...settings, ...ensemble],
-      });
-      seed?.(own.home);
-      own.start();
-      return own;
-    });
-    const cluster = new Cluster(system, members, directory, ports.slice(3 * servers));
-    running.add(cluster);
-    try {
-      await Promise.all(members.map((member) => member.serves()));
-    } catch (error) {
-      await cluster.stop();
-      throw error;
-    }
-    return cluster;
-  }
-
-  get pids(): readonly number[] {
-    return this.members.map((member) => member.pid);
-  }
-
-  /** Index of the leading member; -1 if there is none. */
-  async leader(): Promise<number> {
-    const modes = await Promise.all(this.members.map((member) => member.mode()));
-    return modes.findIndex((mode) => mode === "leader" || mode === "standalone");
-  }
-
-  /** Sum over the running members; null if the system does not count them. */
-  async chartSteps(): Promise<number | null> {
-    if (!this.system.probed) return null;
-    const counts = await Promise.all(this.members.map((member) => member.monitored("chart_steps")));
-    return counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + (count as number), 0);
-  }
-
-  watchStalls(): void {
-    if (this.system.probed) for (const member of this.members) member.watchStalls();
-  }
-
-  /** The longest stall of any member since `watchStalls`; null without a probe. */
-  async stalls(): Promise<Stalls | null> {
-    if (!this.system.probed) return null;
-    const all = await Promise.all(this.members.map((member) => member.stalls()));
-    return {
-      p999Ms: Math.max(...all.map(({ p999Ms }) => p999Ms)),
-      longestMs: Math.max(...all.map(({ longestMs }) => longestMs)),
-    };
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.stop()));
-    rmSync(this.#directory, { recursive: true, force: true });
-    running.delete(this);
-  }
-
-  /** Kills all servers at once. */
-  abandon(): void {
-    for (const member of this.members) member.kill();
-    rmSync(this.#directory, { recursive: true, force: true });
+/** The present commit, with a + if files were changed; "unknown" outside of git. */
+export function revision(directory: string): string {
+  try {
+    const run = (...args: string[]) => execaSync("git", ["-C", directory, ...args]).stdout;
+    const changed = run("status", "--porcelain", "--untracked-files=no", "--", "src", "spec") !== "";
+    return run("rev-parse", "--short", "HEAD") + (changed ? "+" : "");
+  } catch {
+    return "unknown";
   }
 }

@@ -2,19 +2,20 @@
  * The whole process: a short run with a fault is made, judged and found valid; then its evidence is changed as a faulty
  * server would have left it, and the violation must be named.
  */
-import { spawnSync } from "node:child_process";
+
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { dumpDatabase, dumpModel } from "../../model-tests/models/tree-world.ts";
 import { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../src/server/tree/database.ts";
-import { zoetrope, zoetropeConversation } from "../cluster/command.ts";
 import type { Conversation } from "../cluster/interactive-program.ts";
+import { ensureBuilt, zoetrope, zoetropeConversation } from "../cluster/launch.ts";
 import { HISTORY_FILE, type Line } from "../history/format.ts";
 import { openRun, serverPath } from "../history/run-folder.ts";
 import { run } from "../run/run.ts";
@@ -24,7 +25,6 @@ import { logOf } from "./self-test/txns.ts";
 import { requestOf, writeOf } from "./witness/requests.ts";
 import { Fate } from "./witness/timeline.ts";
 
-const BUILDER = fileURLToPath(new URL("../../bin/build.js", import.meta.url));
 const MAIN = fileURLToPath(new URL("../../build/linearizability/checker/main.js", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-end-to-end-"));
 const original = join(folder, "run");
@@ -102,13 +102,15 @@ function found({ violations }: Judgement): string[] {
 }
 
 function command(...args: string[]) {
-  const { status, stdout } = spawnSync(process.execPath, [MAIN, ...args], { encoding: "utf8" });
+  const { exitCode: status = null, stdout } = execaSync(process.execPath, [MAIN, ...args], {
+    reject: false,
+    stripFinalNewline: false,
+  });
   return { status, stdout };
 }
 
 beforeAll(async () => {
-  const { status, stderr } = spawnSync(process.execPath, [BUILDER], { encoding: "utf8" });
-  expect([status, stderr]).toEqual([0, ""]);
+  ensureBuilt();
   const options = { plan: PLAN, directory: original, signal: new AbortController().signal };
   const backups: Conversation[] = [];
   const started = (): void => {

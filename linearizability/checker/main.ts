@@ -1,8 +1,9 @@
 /** `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems. */
-import { spawnSync } from "node:child_process";
+
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Option } from "@commander-js/extra-typings";
+import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { OperatingError } from "../../src/common/errors.ts";
 import { newestRun, openRun, reportPath } from "../history/run-folder.ts";
@@ -119,7 +120,7 @@ function foreignReport(...[file, kind, verdict]: Parameters<typeof writeForeignR
 /** Returns null if the run failed. */
 function smokeRun(under: string): string | null {
   print(`There is no run under ${under}: making one, npm run faults -- --tier smoke.`);
-  spawnSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], { stdio: "inherit" });
+  execaSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], { stdio: "inherit", reject: false });
   const run = newestRun(under);
   if (run === null) print("No run came of it.");
   return run;

@@ -1,9 +1,10 @@
 /** Measures the checker's speed: a million operations for the witness, 50,000 operations on 250 keys for the search. */
-import { spawnSync } from "node:child_process";
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { execaSync } from "execa";
 import { readHistoryFile } from "../history/read-history.ts";
 import { checkBySearch } from "./search/search.ts";
 import { readServerLogs } from "./witness/server-log.ts";
@@ -19,8 +20,11 @@ export function measureSpeed(print: (line: string) => void): number {
   try {
     print("making a legal run of 1,000,000 operations, and one of 50,000 over 250 znodes …");
     const [a, b] = [join(folder, "a"), join(folder, "b")];
-    const made = spawnSync(process.execPath, ["--max-old-space-size=6000", MAKER, a, b], { stdio: "inherit" });
-    if (made.status !== 0) return 2;
+    const made = execaSync(process.execPath, ["--max-old-space-size=6000", MAKER, a, b], {
+      stdio: "inherit",
+      reject: false,
+    });
+    if (made.failed) return 2;
     const witness = measureWitness(a, print);
     const search = measureSearch(b, print);
     return witness && search ? 0 : 2;

@@ -1,9 +1,10 @@
 /** Creates certificates for a test with openssl, in a separate directory. */
-import { spawnSync } from "node:child_process";
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execaSync } from "execa";
 
-export const openssl: boolean = spawnSync("openssl", ["version"], { stdio: "ignore" }).status === 0;
+export const openssl: boolean = !execaSync("openssl", ["version"], { reject: false }).failed;
 
 export interface IssueOptions {
   /** `DNS:…,IP:…`; default: none. */
@@ -68,8 +69,7 @@ export class Authority {
   }
 
   #run(...args: readonly string[]): void {
-    const { status, stderr } = spawnSync("openssl", args, { cwd: this.#directory, encoding: "utf8" });
-    if (status !== 0) throw new Error(`openssl ${args.join(" ")}: ${stderr}`);
+    execaSync("openssl", args, { cwd: this.#directory });
   }
 }
 

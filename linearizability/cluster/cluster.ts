@@ -1,22 +1,29 @@
-/** An ensemble of real processes with a network in which faults can be injected. */
-import { mkdirSync } from "node:fs";
+/**
+ * What a fault run adds to an ensemble: a network in which faults can be injected, log files, observed roles, and
+ * restarts of servers that end by themselves.
+ */
+
+import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
 import { GrantedTime } from "./cpu-adjusted-clock.ts";
-import { Member, type SystemKind } from "./member.ts";
+import { Ensemble } from "./ensemble.ts";
+import { apacheLauncher, entryOf, OWN_BUILD, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { Network } from "./network/network.ts";
-import { launchOf, type Settings, zooCfg } from "./settings.ts";
+import { HOST, type ServerPorts } from "./ports.ts";
+import { ServerProcess } from "./server-process.ts";
 import { sleep, until } from "./until.ts";
+import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
 export type Role = "looking" | "following" | "leading" | "observing";
 
 export interface ClusterEvents {
-  started(member: Member): void;
-  ended(member: Member, how: string, expected: boolean): void;
-  role(member: Member, role: Role, epoch: number | null): void;
+  started(server: ServerProcess): void;
+  ended(server: ServerProcess, how: string, expected: boolean): void;
+  role(server: ServerProcess, role: Role, epoch: number | null): void;
 }
 
 export interface ClusterOptions {
-  readonly kind: SystemKind;
+  readonly kind: ServerKind;
   /** Directory of the servers' build; null: the build that is running. */
   readonly serverBuild: string | null;
   readonly servers: number;
@@ -26,9 +33,11 @@ export interface ClusterOptions {
   readonly settings: Settings;
   readonly events: ClusterEvents;
   /** Puts files into data directories before the first start. */
-  readonly prepare?: (members: readonly Member[]) => Promise<void>;
+  readonly prepare?: (members: readonly ServerProcess[]) => Promise<void>;
 }
 
+/** `preAllocSize` is in KiB, and small because the run folder keeps all logs. */
+const SETTINGS = ["initLimit=12", "syncLimit=6", "cnxTimeout=2000", "maxClientCnxns=0", "preAllocSize=512"];
 const POLL_MS = 400;
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
@@ -40,10 +49,9 @@ const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
   observer: "observing",
 };
 
-export class Cluster {
-  readonly kind: SystemKind;
-  readonly members: readonly Member[];
+export class Cluster extends Ensemble {
   readonly network: Network;
+  readonly #logs: readonly WriteStream[];
   readonly #options: ClusterOptions;
   readonly #roles = new Map<number, Role>();
   #poll: NodeJS.Timeout | null = null;
@@ -53,103 +61,99 @@ export class Cluster {
   /** Of the servers, and of the clients in this process. */
   readonly time = new GrantedTime(() => [
     process.pid,
-    ...this.members.filter(({ healthy }) => healthy).map(({ pid }) => pid),
+    ...this.servers.filter(({ healthy }) => healthy).map(({ pid }) => pid),
   ]);
 
-  constructor(options: ClusterOptions, network: Network) {
-    this.kind = options.kind;
+  private constructor(options: ClusterOptions, network: Network) {
+    super(network.servers.map((ports) => createServer(ports, network, options)));
     this.network = network;
     this.#options = options;
-    const launch = launchOf(options.kind, options.serverBuild);
-    this.members = network.servers.map((ports) => {
-      const directory = join(options.directory, "servers", String(ports.id));
-      mkdirSync(directory, { recursive: true });
-      // Steps of the charts, for `npm run check:traces`.
-      const trace = options.kind === "zoetrope" ? { "zoetrope.traceFile": join(directory, "trace.jsonl") } : {};
-      const settings = { ...trace, ...options.settings };
-      const config = (listed?: readonly number[]) => zooCfg(ports, network, join(directory, "data"), settings, listed);
-      const events = {
-        started: (member: Member) => options.events.started(member),
-        ended: (member: Member, how: string, expected: boolean) => this.#ended(member, how, expected),
-        line: (member: Member, line: string) => this.#line(member, line),
-      };
-      return new Member({ ports, directory, zooCfg: config, launch, events });
-    });
+    this.#logs = this.servers.map((server) => this.#supervise(server));
   }
 
   static async start(options: ClusterOptions): Promise<Cluster> {
-    const ids = Array.from({ length: options.servers }, (_, index) => index + 1);
-    const network = await Network.open(ids, options.seed);
-    const cluster = new Cluster(options, network);
-    await options.prepare?.(cluster.members);
-    for (const member of cluster.members) member.start();
+    const cluster = new Cluster(options, await Network.open(options.servers, options.seed));
+    await options.prepare?.(cluster.servers);
+    cluster.startAll();
     cluster.#watchRoles();
     return cluster;
   }
 
-  get ids(): readonly number[] {
-    return this.members.map((member) => member.id);
-  }
-
   /** The smallest majority. */
   get quorum(): number {
-    return Math.floor(this.members.length / 2) + 1;
+    return Math.floor(this.servers.length / 2) + 1;
   }
 
-  member(id: number): Member {
-    const member = this.members.find((candidate) => candidate.id === id);
-    if (member === undefined) throw new Error(`There is no server ${id}`);
-    return member;
+  /** Sets the members in a server's configuration for its next start. */
+  setMembers(server: ServerProcess, ids = this.ids): void {
+    server.configure(() => configOf(server.ports, this.network, this.#options, ids));
   }
 
   /** The role as last observed. */
-  role(member: Member): Role {
-    return member.running ? (this.#roles.get(member.id) ?? "looking") : "looking";
+  role(server: ServerProcess): Role {
+    return server.running ? (this.#roles.get(server.id) ?? "looking") : "looking";
   }
 
   /** The leader as last observed; asks the servers if none is known. */
-  async leader(timeoutMs = 15_000): Promise<Member> {
-    const known = () => this.members.find((member) => member.healthy && this.role(member) === "leading");
+  override async leader(timeoutMs = 15_000): Promise<ServerProcess> {
+    const known = () => this.servers.find((server) => server.healthy && this.role(server) === "leading");
     return known() ?? until("a leader", known, { timeoutMs });
   }
 
   /** Waits until all started servers serve clients. The time limit counts only while they get CPU time. */
-  async serving(timeoutMs: number): Promise<void> {
-    const serves = async (member: Member) => (await this.#askRole(member)) !== "looking";
+  override async serves(timeoutMs: number): Promise<void> {
+    const serves = async (server: ServerProcess) => (await this.#askRole(server)) !== "looking";
     await until(
       "every server to serve",
-      async () => (await Promise.all(this.members.map(serves))).every((one) => one),
+      async () => (await Promise.all(this.servers.map(serves))).every((one) => one),
       { timeoutMs, everyMs: 100, nowMs: this.time.nowMs },
     );
   }
 
   /** The last zxid that a server has applied; null while it does not serve. */
-  async lastZxid(member: Member): Promise<number | null> {
-    const answer = member.healthy ? await member.ask("srvr").catch(() => "") : "";
+  async lastZxid(server: ServerProcess): Promise<number | null> {
+    const answer = server.healthy ? await server.ask("srvr").catch(() => "") : "";
     const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
     return zxid === undefined ? null : Number.parseInt(zxid, 16);
   }
 
   /** Digest by zxid, for every 128th txn that the server remembers. */
-  async digests(member: Member): Promise<ReadonlyMap<number, string>> {
-    const answer = await member.ask("hash").catch(() => "");
+  async digests(server: ServerProcess): Promise<ReadonlyMap<number, string>> {
+    const answer = await server.ask("hash").catch(() => "");
     const lines = [...answer.matchAll(/^([0-9a-f]+): (-?\d+)$/gm)];
     return new Map(lines.map(([, zxid, digest]) => [Number.parseInt(zxid!, 16), digest!]));
   }
 
   /** Ends all processes and links. */
-  async close(): Promise<void> {
+  override async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
     if (this.#poll !== null) clearInterval(this.#poll);
-    await Promise.all(this.members.map((member) => member.kill()));
+    await super[Symbol.asyncDispose]();
     await this.network.close();
-    await Promise.all(this.members.map((member) => member.closeLog()));
+    await Promise.all(this.#logs.map((log) => new Promise((resolve) => log.end(resolve))));
   }
 
-  /** Sends SIGTERM to all servers, so that they write their logs. */
-  async stop(): Promise<void> {
+  override stopAll(graceMs?: number): Promise<void> {
     this.#closed = true;
-    await Promise.all(this.members.map((member) => member.stop()));
+    return super.stopAll(graceMs);
+  }
+
+  /** Follows a server's events, and returns its log file. */
+  #supervise(server: ServerProcess): WriteStream {
+    const log = createWriteStream(join(server.directory, "server.log"), { flags: "a" });
+    server.on("started", ({ command, args }) => {
+      log.write(`--- started: ${command} ${args.join(" ")}\n`);
+      this.#options.events.started(server);
+    });
+    server.on("line", (line) => {
+      log.write(`${line}\n`);
+      this.#line(server, line);
+    });
+    server.on("ended", (how, expected) => {
+      log.write(`--- ended: ${how}\n`);
+      this.#ended(server, how, expected);
+    });
+    return log;
   }
 
   #watchRoles(): void {
@@ -157,48 +161,85 @@ export class Cluster {
     this.#poll = setInterval(() => {
       if (asking) return;
       asking = true;
-      void Promise.all(this.members.map((member) => this.#askRole(member))).then(() => {
+      void Promise.all(this.servers.map((server) => this.#askRole(server))).then(() => {
         asking = false;
       });
     }, POLL_MS);
   }
 
-  async #askRole(member: Member): Promise<Role> {
-    if (!member.healthy) return "looking";
-    const answer = await member.ask("srvr").catch(() => "");
+  async #askRole(server: ServerProcess): Promise<Role> {
+    if (!server.healthy) return "looking";
+    const answer = await server.ask("srvr").catch(() => "");
     const role = ROLE_OF_MODE[/^Mode: (.+)$/m.exec(answer)?.[1] ?? ""] ?? "looking";
     // A missing answer proves nothing: the server may be busy or about to be paused.
-    if (answer !== "" && member.healthy) this.#setRole(member, role, epochIn(answer));
+    if (answer !== "" && server.healthy) this.#setRole(server, role, epochIn(answer));
     return role;
   }
 
-  #setRole(member: Member, role: Role, epoch: number | null): void {
-    if (this.#roles.get(member.id) === role) return;
-    this.#roles.set(member.id, role);
-    this.#options.events.role(member, role, role === "leading" ? epoch : null);
+  #setRole(server: ServerProcess, role: Role, epoch: number | null): void {
+    if (this.#roles.get(server.id) === role) return;
+    this.#roles.set(server.id, role);
+    this.#options.events.role(server, role, role === "leading" ? epoch : null);
   }
 
   /** Reads role changes from Zoetrope's log, where they appear at once. */
-  #line(member: Member, line: string): void {
+  #line(server: ServerProcess, line: string): void {
     const found = / INFO {2}(leading|serving)\b.*\bepoch=(\d+)/.exec(line);
     if (found === null) return;
     // A new epoch is recorded even if the same server leads again.
-    this.#roles.delete(member.id);
-    this.#setRole(member, found[1] === "leading" ? "leading" : "following", Number(found[2]));
+    this.#roles.delete(server.id);
+    this.#setRole(server, found[1] === "leading" ? "leading" : "following", Number(found[2]));
   }
 
-  #ended(member: Member, how: string, expected: boolean): void {
-    this.#roles.delete(member.id);
-    this.#options.events.ended(member, how, expected);
+  #ended(server: ServerProcess, how: string, expected: boolean): void {
+    this.#roles.delete(server.id);
+    this.#options.events.ended(server, how, expected);
     if (expected || this.#closed) return;
-    if (member.excused === null) this.crashes.push(`server ${member.id} ended by itself (${how})`);
-    void this.#startAgain(member);
+    if (server.excused === null) this.crashes.push(`server ${server.id} ended by itself (${how})`);
+    void this.#startAgain(server);
   }
 
-  async #startAgain(member: Member): Promise<void> {
+  async #startAgain(server: ServerProcess): Promise<void> {
     await sleep(RESTART_AFTER_MS);
-    if (!this.#closed && !member.running && !member.heldDown) member.start();
+    if (!this.#closed && !server.running && !server.heldDown) server.start();
   }
+}
+
+function directoryOf({ id }: ServerPorts, options: ClusterOptions): string {
+  return join(options.directory, "servers", String(id));
+}
+
+function createServer(ports: ServerPorts, network: Network, options: ClusterOptions): ServerProcess {
+  const { kind, serverBuild } = options;
+  const main = entryOf(serverBuild ?? OWN_BUILD);
+  const launcher = kind === "apache" ? apacheLauncher() : zoetropeLauncher({ main, ipc: true });
+  const directory = directoryOf(ports, options);
+  const dataDir = join(directory, "data");
+  mkdirSync(dataDir, { recursive: true });
+  const zooCfg = configOf(ports, network, options);
+  return new ServerProcess({ kind, launcher, ports, directory, dataDir, zooCfg, keepsConfig: true });
+}
+
+/**
+ * Each server has its own ports in its configuration, and links instead of the other servers' ports. With
+ * `reconfigEnabled` all servers need the same configuration, so there are no links. `ids`: the members; default: all.
+ */
+function configOf(own: ServerPorts, network: Network, options: ClusterOptions, ids?: readonly number[]): string {
+  const directory = directoryOf(own, options);
+  const linked = (peer: ServerPorts): ServerPorts => {
+    if (peer === own || options.settings["reconfigEnabled"] === "true") return peer;
+    const quorum = network.link(own.id, peer.id, "quorum").port;
+    return { ...peer, quorum, election: network.link(own.id, peer.id, "election").port };
+  };
+  return zooCfg(join(directory, "data"), own.client, [
+    ...SETTINGS,
+    // Steps of the charts, for trace validation.
+    ...(options.kind === "zoetrope" ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`] : []),
+    ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
+    `admin.serverPort=${own.admin}`,
+    `admin.serverAddress=${HOST}`,
+    ...network.servers.filter(({ id }) => ids?.includes(id) ?? true).map((peer) => serverLine(linked(peer))),
+  ]);
 }
 
 /** srvr reports the last zxid, whose upper half is the epoch, unless the leader has not committed a txn yet. */

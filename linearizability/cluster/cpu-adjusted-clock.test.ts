@@ -1,12 +1,14 @@
-import { spawn } from "node:child_process";
 import { setTimeout as wait } from "node:timers/promises";
+import { execa } from "execa";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { GrantedTime } from "./cpu-adjusted-clock.ts";
 
 test("the clock runs while processes sleep, but not while they wait for a processor", async () => {
   // Runs on one processor, with a lower priority than the processes that keep it busy.
   const busy = (nice: string) => {
-    const child = spawn("taskset", ["-c", "0", "nice", "-n", nice, process.execPath, "-e", "for (;;);"]);
+    const child = execa("taskset", ["-c", "0", "nice", "-n", nice, process.execPath, "-e", "for (;;);"], {
+      reject: false,
+    });
     onTestFinished(() => void child.kill("SIGKILL"));
     return child.pid!;
   };

@@ -1,44 +1,68 @@
-/** Ensembles of real processes for tests: `await using ensemble = await startEnsemble({ servers: 3 })`. */
+/** Ensembles of real processes: `await using ensemble = await startEnsemble({ servers: 3 })`. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "./ports.ts";
-import { type ServerKind, ServerProcess } from "./server-process.ts";
+import type { Launcher, ServerKind } from "./launch.ts";
+import { type ServerPorts, serverPorts } from "./ports.ts";
+import { ServerProcess } from "./server-process.ts";
 import { until } from "./until.ts";
+import { serverLine, zooCfg } from "./zoo-cfg.ts";
 
 export interface EnsembleOptions {
   /** Number of servers; 1 is a standalone server. */
   readonly servers: number;
   /** One kind for all servers, or one for each. */
   readonly kind?: ServerKind | readonly ServerKind[];
+  /** Default: the one for each server's kind. */
+  readonly launcher?: Launcher;
+  /** Where the temporary directory is created; default: the system's place. */
+  readonly parentDir?: string | null;
   /** Additional lines of zoo.cfg for all servers. */
   readonly settings?: readonly string[];
   /** Additional lines for one server, whose data is in `home`. */
-  readonly ownSettings?: (server: { readonly id: number; readonly home: string }) => readonly string[];
+  readonly ownSettings?: (server: ServerPorts & { readonly home: string }) => readonly string[];
   /** Whether the server list is in a separate file, as Apache writes it if the membership can change. */
   readonly dynamicConfigFile?: boolean;
   /** Ids of observers. */
   readonly observers?: readonly number[];
   /** false: prepare the servers without starting them. */
   readonly start?: boolean;
+  /** Puts files into a server's data directory before its first start. */
+  readonly seed?: (dataDir: string) => void;
+  /** Time limit until all servers serve. */
+  readonly timeoutMs?: number;
 }
 
-/** Short ticks make tests faster; session timeouts are at least 2 ticks. */
-const SETTINGS = [
-  "tickTime=500",
-  "initLimit=20",
-  "syncLimit=8",
-  "4lw.commands.whitelist=*",
-  "admin.enableServer=false",
-];
+/** Ensembles whose processes and files must be removed if this process exits early. */
+const undisposed = new Set<Ensemble>();
+process.once("exit", () => {
+  for (const ensemble of undisposed) {
+    void ensemble.killAll();
+    ensemble.removeFiles();
+  }
+});
 
 export class Ensemble implements AsyncDisposable {
   readonly servers: readonly ServerProcess[];
-  readonly #directory: string;
+  readonly #temporaryDir: string | null;
 
-  constructor(servers: readonly ServerProcess[], directory: string) {
+  constructor(servers: readonly ServerProcess[], temporaryDir: string | null = null) {
     this.servers = servers;
-    this.#directory = directory;
+    this.#temporaryDir = temporaryDir;
+    undisposed.add(this);
+  }
+
+  get ids(): readonly number[] {
+    return this.servers.map((server) => server.id);
+  }
+
+  get pids(): readonly number[] {
+    return this.servers.map((server) => server.pid);
+  }
+
+  /** All client ports. */
+  get ports(): readonly number[] {
+    return this.servers.map((server) => server.clientPort);
   }
 
   /** All client addresses, as a connect string. */
@@ -83,6 +107,10 @@ export class Ensemble implements AsyncDisposable {
     await Promise.all(this.running.map((server) => server.kill()));
   }
 
+  async stopAll(graceMs?: number): Promise<void> {
+    await Promise.all(this.running.map((server) => server.stop(graceMs)));
+  }
+
   startAll(): void {
     for (const server of this.servers) if (!server.running) server.start();
   }
@@ -94,53 +122,49 @@ export class Ensemble implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.killAll();
-    if (process.env["ZOETROPE_KEEP_DATA"] === "1") process.stderr.write(`Kept: ${this.#directory}\n`);
-    else rmSync(this.#directory, { recursive: true, force: true });
+    this.removeFiles();
+    undisposed.delete(this);
+  }
+
+  removeFiles(): void {
+    if (this.#temporaryDir === null) return;
+    if (process.env["ZOETROPE_KEEP_DATA"] === "1") process.stderr.write(`Kept: ${this.#temporaryDir}\n`);
+    else rmSync(this.#temporaryDir, { recursive: true, force: true });
   }
 }
 
 /** Starts an ensemble in a new temporary directory and waits until all servers serve clients. */
 export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble> {
-  const { servers: count, kind = "zoetrope", settings = [], observers = [] } = options;
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-test-"));
-  const ports = await freePorts(count * 3);
-  const ids = Array.from({ length: count }, (_, index) => index + 1);
-  const members = ids.map((id) => {
-    const role = observers.includes(id) ? "observer" : "participant";
-    return `server.${id}=127.0.0.1:${ports[count + id - 1]}:${ports[2 * count + id - 1]}:${role}`;
-  });
+  const { servers: count, kind = "zoetrope", launcher, settings = [], observers = [] } = options;
+  const directory = mkdtempSync(join(options.parentDir ?? tmpdir(), "zoetrope-test-"));
+  const all = await serverPorts(count);
+  const members = all.map((ports) => serverLine(ports, observers.includes(ports.id) ? "observer" : "participant"));
   if (options.dynamicConfigFile === true) {
     const file = join(directory, "servers.dynamic");
     writeFileSync(file, members.join("\n"));
     members.splice(0, members.length, `dynamicConfigFile=${file}`);
   }
-  const servers = ids.map((id) => {
-    const home = join(directory, String(id));
-    const clientPort = ports[id - 1]!;
-    const own = [`dataDir=${home}`, `clientPort=${clientPort}`, "clientPortAddress=127.0.0.1"];
-    const lines = [
-      ...SETTINGS.filter((line) => !isOverridden(line, settings)),
-      ...settings,
-      ...(options.ownSettings?.({ id, home }) ?? []),
-      ...own,
-      ...(count > 1 ? members : []),
-    ];
-    const kindOf = typeof kind === "string" ? kind : kind[id - 1]!;
-    return new ServerProcess({ kind: kindOf, id, clientPort, directory: home, zooCfg: `${lines.join("\n")}\n` });
+  const servers = all.map((ports, index) => {
+    const home = join(directory, String(ports.id));
+    const lines = [...settings, ...(options.ownSettings?.({ ...ports, home }) ?? []), ...(count > 1 ? members : [])];
+    options.seed?.(home);
+    const own = typeof kind === "string" ? kind : kind[index]!;
+    return new ServerProcess({
+      kind: own,
+      launcher,
+      ports,
+      directory: home,
+      zooCfg: zooCfg(home, ports.client, lines),
+    });
   });
   const ensemble = new Ensemble(servers, directory);
   if (options.start === false) return ensemble;
   try {
     ensemble.startAll();
-    await ensemble.serves();
+    await ensemble.serves(options.timeoutMs);
   } catch (error) {
     await ensemble[Symbol.asyncDispose]();
     throw error;
   }
   return ensemble;
-}
-
-function isOverridden(line: string, settings: readonly string[]): boolean {
-  const key = line.slice(0, line.indexOf("=") + 1);
-  return settings.some((setting) => setting.startsWith(key));
 }

@@ -1,12 +1,13 @@
 /** Finds other software for tests on this machine: Debian's packages, or a ZooKeeper release in ZOOKEEPER_HOME. */
-import { spawnSync } from "node:child_process";
+
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { execaSync } from "execa";
 
 const SLF4J = "/usr/share/java/slf4j-simple.jar";
 
 function run(command: string, args: readonly string[]): boolean {
-  return spawnSync(command, args, { stdio: "ignore", timeout: 30_000 }).status === 0;
+  return !execaSync(command, args, { stdio: "ignore", reject: false, timeout: 30_000 }).failed;
 }
 
 /** Class path of Apache ZooKeeper's server, shell and client library, or null. */

@@ -1,8 +1,10 @@
 /** TCP ports for servers under test, on 127.0.0.1. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { portProblem } from "../../src/cli/start/free-ports.ts";
+
+export const HOST = "127.0.0.1";
 
 /** Below the range that Linux uses for outgoing connections (32768–60999), so that no client can occupy the port. */
 const FIRST = 10_000;
@@ -21,10 +23,29 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = FIRST + Math.floor(Math.random() * (LAST - FIRST));
-    if (given.has(port) || !claim(port) || !(await isFree(port))) continue;
+    if (given.has(port) || !claim(port) || (await portProblem(port)) !== null) continue;
     ports.push(port);
   }
   return ports;
+}
+
+export interface ServerPorts {
+  readonly id: number;
+  readonly client: number;
+  readonly quorum: number;
+  readonly election: number;
+  /** Of the AdminServer. */
+  readonly admin: number;
+}
+
+/** Free ports for the servers with the ids 1 to `count`. */
+export function serverPorts(count: number): Promise<ServerPorts[]> {
+  return Promise.all(
+    Array.from({ length: count }, async (_, index) => {
+      const [client, quorum, election, admin] = (await freePorts(4)) as [number, number, number, number];
+      return { id: index + 1, client, quorum, election, admin };
+    }),
+  );
 }
 
 function claim(port: number): boolean {
@@ -55,12 +76,4 @@ function isHeld(file: string): boolean {
 
 function release(): void {
   for (const port of given) rmSync(join(CLAIMS, String(port)), { force: true });
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once("error", () => resolve(false));
-    probe.listen({ host: "127.0.0.1", port, exclusive: true }, () => probe.close(() => resolve(true)));
-  });
 }

@@ -1,55 +1,71 @@
-/** A server process of Zoetrope or Apache that a test can start, stop, pause and kill. */
-import { spawnSync } from "node:child_process";
+/** A server process of Zoetrope or Apache ZooKeeper that can be started, stopped, paused and killed. */
+import { EventEmitter } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
-import { execa, type ResultPromise } from "execa";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { askFourLetterWord } from "./four-letter-word.ts";
-import { apacheClassPath, apacheTlsClassPath } from "./installed.ts";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { execa } from "execa";
+import { askFourLetterWord, modeOf } from "../../src/cli/four-letter-query.ts";
+import { apacheLauncher, type Launch, type Launcher, type ServerKind, zoetropeLauncher } from "./launch.ts";
+import { HOST, type ServerPorts } from "./ports.ts";
 import { until } from "./until.ts";
 
-export type ServerKind = "zoetrope" | "apache";
+const MAX_LOG_LENGTH = 2 ** 25;
 
-const LAUNCHER = inCheckout("bin/zoetrope");
-const BUILDER = inCheckout("bin/build.js");
-const HOST = "127.0.0.1";
-
-let built = false;
-
-/** Builds the sources if they have changed, once for all servers of this test file. */
-function ensureBuilt(): void {
-  if (built) return;
-  const { status, stderr } = spawnSync(process.execPath, [BUILDER], { encoding: "utf8" });
-  if (status !== 0) throw new Error(stderr);
-  built = true;
-}
-
-export interface ServerProcessOptions {
+interface ServerProcessOptions {
   readonly kind: ServerKind;
-  /** myid; arbitrary for a standalone server. */
-  readonly id: number;
-  readonly clientPort: number;
-  /** Contains zoo.cfg, myid and version-2. */
+  /** Default: the one for `kind`. */
+  readonly launcher?: Launcher | undefined;
+  readonly ports: ServerPorts;
+  /** Contains zoo.cfg. */
   readonly directory: string;
-  /** The complete zoo.cfg. */
+  /** Contains myid and version-2; default: `directory`. */
+  readonly dataDir?: string;
   readonly zooCfg: string;
+  /** Whether a restart finds zoo.cfg as the server has rewritten it; otherwise each start writes the file anew. */
+  readonly keepsConfig?: boolean;
 }
 
-export class ServerProcess {
+interface ServerEvents {
+  started: [launch: Launch];
+  line: [line: string];
+  /** `expected`: whether the end was requested. */
+  ended: [how: string, expected: boolean];
+}
+
+export class ServerProcess extends EventEmitter<ServerEvents> {
+  readonly id: number;
+  readonly ports: ServerPorts;
+  readonly clientPort: number;
+  readonly directory: string;
+  readonly dataDir: string;
   /** A change takes effect at the next start. */
   kind: ServerKind;
-  readonly id: number;
-  readonly clientPort: number;
-  readonly directory: string;
+  /** Runs the server under another program, such as a tracer. */
+  wrap = (launch: Launch): Launch => launch;
+  /** Output of all starts so far. */
+  log = "";
+  paused = false;
+  /** In a fault run: stopped by a nemesis that will restart it; nothing else may do so. */
+  heldDown = false;
+  /** In a fault run: why the server may exit by itself at present; null: this would be unexpected. */
+  excused: string | null = null;
+  /** Resolves when the latest process is gone, to its exit code or to null if a signal ended it. */
+  ended: Promise<number | null> = Promise.resolve(null);
+  readonly #options: ServerProcessOptions;
   #zooCfg: string;
-  #process: ResultPromise<{ all: true }> | null = null;
-  #log = "";
+  #configWritten = false;
+  #child: Child | null = null;
+  #ending = false;
 
   constructor(options: ServerProcessOptions) {
-    this.kind = options.kind;
-    this.id = options.id;
-    this.clientPort = options.clientPort;
+    super();
+    this.id = options.ports.id;
+    this.ports = options.ports;
+    this.clientPort = options.ports.client;
     this.directory = options.directory;
+    this.dataDir = options.dataDir ?? options.directory;
+    this.kind = options.kind;
+    this.#options = options;
     this.#zooCfg = options.zooCfg;
   }
 
@@ -58,131 +74,138 @@ export class ServerProcess {
     return `${HOST}:${this.clientPort}`;
   }
 
-  /** Output of all starts so far, for failure messages. */
-  get log(): string {
-    return this.#log;
-  }
-
-  get pid(): number {
-    const pid = this.#process?.pid;
-    if (pid === undefined) throw new Error(`Server ${this.id} does not run`);
-    return pid;
+  /** Contains snapshots and transaction logs. */
+  get filesDir(): string {
+    return join(this.dataDir, "version-2");
   }
 
   get running(): boolean {
-    return this.#process !== null;
+    return this.#child !== null;
+  }
+
+  get healthy(): boolean {
+    return this.running && !this.paused;
+  }
+
+  /** @throws Error if the server does not run */
+  get child(): Child {
+    if (this.#child?.pid === undefined) throw this.#failure(`Server ${this.id} does not run`);
+    return this.#child;
+  }
+
+  get pid(): number {
+    return this.child.pid!;
   }
 
   /** Changes the configuration for the next start. */
   configure(change: (zooCfg: string) => string): void {
     this.#zooCfg = change(this.#zooCfg);
+    this.#configWritten = false;
   }
 
   /** Replaces a setting for the next start. */
   set(key: string, value: string | number): void {
-    const others = this.#zooCfg.split("\n").filter((line) => !line.startsWith(`${key}=`));
-    this.#zooCfg = [`${key}=${value}`, ...others].join("\n");
+    const isOther = (line: string) => !line.startsWith(`${key}=`);
+    this.configure((zooCfg) => [`${key}=${value}`, ...zooCfg.split("\n").filter(isOther)].join("\n"));
   }
 
   /** Starts the process without waiting until it serves. */
   start(): void {
-    if (this.#process !== null) throw new Error(`Server ${this.id} runs already`);
-    mkdirSync(this.directory, { recursive: true });
-    const file = join(this.directory, "zoo.cfg");
-    writeFileSync(file, this.#zooCfg);
-    writeFileSync(join(this.directory, "myid"), `${this.id}\n`);
-    const child = this.kind === "zoetrope" ? startZoetrope(file) : startApache(file, this.#zooCfg);
-    child.all.on("data", (chunk: Buffer) => {
-      this.#log += chunk.toString();
+    if (this.running) throw new Error(`Server ${this.id} runs already`);
+    const launcher = this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
+    const launch = this.wrap(launcher(this.#writeConfig()));
+    const child = spawn(launch);
+    for (const input of [child.stdout, child.stderr])
+      createInterface({ input }).on("line", (line) => this.#logged(line));
+    this.#child = child;
+    this.#ending = false;
+    this.ended = child.then(({ exitCode = null, signal }) => {
+      this.#child = null;
+      this.paused = false;
+      this.emit("ended", signal ?? `exit code ${exitCode}`, this.#ending);
+      return exitCode;
     });
-    this.#process = child;
-    const ended = () => {
-      if (this.#process === child) this.#process = null;
-    };
-    child.then(ended, ended);
+    this.emit("started", launch);
   }
 
   /** Sends SIGKILL and waits for the end of the process. */
   async kill(): Promise<void> {
-    await this.#end("SIGKILL");
+    this.#ending = true;
+    this.#child?.kill("SIGKILL");
+    await this.ended;
   }
 
-  /** Sends SIGTERM; returns the exit code, or null if a signal ended the process. */
-  async stop(): Promise<number | null> {
-    return this.#end("SIGTERM");
-  }
-
-  async #end(signal: "SIGKILL" | "SIGTERM"): Promise<number | null> {
-    const child = this.#process;
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Returns the exit code; null after a signal, or if it did not run. */
+  async stop(graceMs = 5000): Promise<number | null> {
+    const child = this.#child;
     if (child === null) return null;
-    child.kill(signal);
+    this.#ending = true;
+    child.kill("SIGTERM");
     // A paused process handles SIGTERM only after SIGCONT.
-    if (signal === "SIGTERM") process.kill(child.pid!, "SIGCONT");
-    const result = await child;
-    this.#process = null;
-    return result.exitCode ?? null;
+    this.resume();
+    const timer = setTimeout(() => child.kill("SIGKILL"), graceMs);
+    return this.ended.finally(() => clearTimeout(timer));
   }
 
   /** Sends SIGSTOP: the process exists, but does not respond. */
   pause(): void {
-    process.kill(this.pid, "SIGSTOP");
+    this.child.kill("SIGSTOP");
+    this.paused = true;
   }
 
   resume(): void {
-    process.kill(this.pid, "SIGCONT");
+    this.#child?.kill("SIGCONT");
+    this.paused = false;
   }
 
   /** Deletes all data of the stopped server. */
   wipe(): void {
     if (this.running) throw new Error(`Server ${this.id} still runs`);
-    rmSync(join(this.directory, "version-2"), { recursive: true, force: true });
+    rmSync(this.filesDir, { recursive: true, force: true });
   }
 
   ask(word: string): Promise<string> {
-    return askFourLetterWord(this.clientPort, word);
+    return askFourLetterWord(HOST, this.clientPort, word);
   }
 
   /** `leader`, `follower`, `observer` or `standalone`; null while it does not serve. */
-  async mode(): Promise<string | null> {
-    const answer = await this.ask("srvr").catch(() => "");
-    return /^Mode: (.+)$/m.exec(answer)?.[1] ?? null;
+  mode(): Promise<string | null> {
+    return modeOf(HOST, this.clientPort);
   }
 
   /** Waits until it serves clients and returns its mode. */
-  async serves(timeoutMs = 30_000): Promise<string> {
-    try {
-      return await until(`server ${this.id} (${this.kind}) to serve`, () => this.#modeUnlessEnded(), { timeoutMs });
-    } catch (error) {
-      throw new Error(`${(error as Error).message}\n--- its log:\n${this.#log.slice(-6000)}`, { cause: error });
-    }
+  serves(timeoutMs = 30_000): Promise<string> {
+    const mode = () => (this.running ? this.mode() : Promise.reject(new Error(`Server ${this.id} has ended`)));
+    return until(`server ${this.id} to serve`, mode, { timeoutMs }).catch((error: Error) => {
+      throw this.#failure(error.message);
+    });
   }
 
-  async #modeUnlessEnded(): Promise<string | null> {
-    if (this.#process === null) throw new Error(`Server ${this.id} (${this.kind}) has ended`);
-    return this.mode();
+  /** Returns the path of zoo.cfg. */
+  #writeConfig(): string {
+    const file = join(this.directory, "zoo.cfg");
+    if (this.#configWritten && this.#options.keepsConfig) return file;
+    mkdirSync(this.dataDir, { recursive: true });
+    writeFileSync(file, this.#zooCfg);
+    writeFileSync(join(this.dataDir, "myid"), `${this.id}\n`);
+    this.#configWritten = true;
+    return file;
+  }
+
+  #logged(line: string): void {
+    if (this.log.length > MAX_LOG_LENGTH) this.log = this.log.slice(MAX_LOG_LENGTH / 2);
+    this.log += `${line}\n`;
+    this.emit("line", line);
+  }
+
+  #failure(message: string): Error {
+    return new Error(`${message}\n--- its log:\n${this.log.slice(-6000)}`);
   }
 }
 
-const CHILD = { all: true, reject: false, buffer: false, stdin: "ignore", cleanup: true } as const;
+type Child = ReturnType<typeof spawn>;
 
-function startZoetrope(file: string): ResultPromise<{ all: true }> {
-  ensureBuilt();
-  // The launcher is a shell script that starts `node` with the options of a real server; here, this process's version.
-  const env = { ZOETROPE_SKIP_BUILD: "1", PATH: `${dirname(process.execPath)}${delimiter}${process.env["PATH"]}` };
-  return execa(LAUNCHER, ["server", file], { ...CHILD, env }) as unknown as ResultPromise<{ all: true }>;
-}
-
-function startApache(file: string, zooCfg: string): ResultPromise<{ all: true }> {
-  if (apacheClassPath === null) throw new Error("Apache ZooKeeper is not installed");
-  const options = [
-    "-Xmx256m",
-    "-XX:TieredStopAtLevel=1",
-    "-Dzookeeper.jmx.log4j.disable=true",
-    // Apache ZooKeeper reads this setting only from a system property.
-    ...(/^readonlymode\.enabled=true$/m.test(zooCfg) ? ["-Dreadonlymode.enabled=true"] : []),
-    "-cp",
-    apacheTlsClassPath ?? apacheClassPath,
-  ];
-  const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-  return execa("java", [...options, main, file], CHILD) as unknown as ResultPromise<{ all: true }>;
+function spawn({ command, args, env = {}, ipc = false }: Launch) {
+  // execa sends `killSignal` when this process exits, and only SIGKILL ends a paused server.
+  return execa(command, args, { env, ipc, stdin: "ignore", buffer: false, reject: false, killSignal: "SIGKILL" });
 }

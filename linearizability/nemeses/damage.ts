@@ -16,7 +16,7 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import type { Random } from "../../src/testing/random.ts";
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -25,7 +25,7 @@ const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 
 /** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
-type Damage = (member: Member, random: Random) => string | null;
+type Damage = (member: ServerProcess, random: Random) => string | null;
 
 async function damaged(field: Field, kind: string, damage: Damage): Promise<void> {
   const member = field.random.chance(0.4) ? await field.leader() : await field.follower();
@@ -58,13 +58,13 @@ async function damaged(field: Field, kind: string, damage: Damage): Promise<void
 }
 
 async function everybodyServes(field: Field, timeoutMs: number): Promise<boolean> {
-  return field.cluster.serving(timeoutMs).then(
+  return field.cluster.serves(timeoutMs).then(
     () => true,
     () => false,
   );
 }
 
-async function serves(field: Field, member: Member, timeoutMs: number): Promise<boolean> {
+async function serves(field: Field, member: ServerProcess, timeoutMs: number): Promise<boolean> {
   const untilMs = performance.now() + timeoutMs;
   while (member.running && performance.now() < untilMs && !field.over) {
     if ((await field.cluster.lastZxid(member)) !== null) return true;
@@ -76,7 +76,7 @@ async function serves(field: Field, member: Member, timeoutMs: number): Promise<
 // ---- copies of removed files, which the checker reads as separate logs
 
 /** Creates a new folder beside the server's own. */
-function copyFolder({ directory }: Member): string {
+function copyFolder({ directory }: ServerProcess): string {
   for (let n = 1; ; n++) {
     const folder = join(directory, `before-${n}`, "version-2");
     if (existsSync(folder)) continue;
@@ -86,7 +86,7 @@ function copyFolder({ directory }: Member): string {
 }
 
 /** Empties the directory of a stopped member. */
-function setAside(member: Member): void {
+function setAside(member: ServerProcess): void {
   if (!existsSync(member.filesDir)) return;
   const folder = copyFolder(member);
   for (const name of readdirSync(member.filesDir)) move(join(member.filesDir, name), join(folder, name));
@@ -103,7 +103,7 @@ function move(from: string, to: string): void {
   }
 }
 
-function keepLog(member: Member, file: string): void {
+function keepLog(member: ServerProcess, file: string): void {
   copyFileSync(file, join(copyFolder(member), basename(file)));
 }
 

@@ -1,15 +1,16 @@
 /** Faults of disks: slow, failing or full. */
-import { spawnSync } from "node:child_process";
+
 import { cpSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { execaSync } from "execa";
 import { fillDisk, freeDisk } from "../cluster/disk/fill-disk.ts";
 import { injectIntoSyncs, straceLacks } from "../cluster/disk/strace.ts";
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 const needsStrace = (): string | null => straceLacks();
 
-async function slowSyncs(field: Field, members: readonly Member[], holdMs: number): Promise<void> {
+async function slowSyncs(field: Field, members: readonly ServerProcess[], holdMs: number): Promise<void> {
   const delayMs = field.random.int(100, 400);
   const lifts: (() => Promise<void>)[] = [];
   await field.fault(ids(members), `every write to the disk of ${named(members)} takes ${delayMs} ms more`, {
@@ -45,7 +46,7 @@ const slowMajority: Nemesis = {
   kind: "process",
   lacks: needsStrace,
   strike: (field, holdMs) => {
-    const members = field.random.shuffled(field.cluster.members).slice(0, field.cluster.quorum);
+    const members = field.random.shuffled(field.cluster.servers).slice(0, field.cluster.quorum);
     return slowSyncs(field, members, holdMs);
   },
 };
@@ -77,6 +78,8 @@ const failingSync: Nemesis = {
 
 /** Size of the file system that contains one server's data. */
 const SMALL_DISK = "64m";
+/** Servers whose files are on a small file system of their own. */
+const onSmallDisk = new WeakSet<ServerProcess>();
 
 const fullDisk: Nemesis = {
   name: "full-disk",
@@ -90,23 +93,23 @@ const fullDisk: Nemesis = {
     const member = random.pick(members);
     mkdirSync(member.filesDir, { recursive: true });
     const mount = ["-t", "tmpfs", "-o", `size=${SMALL_DISK}`, "zoetrope-faults", member.filesDir];
-    if (spawnSync("mount", mount).status !== 0) throw new Error(`Cannot mount a tmpfs on ${member.filesDir}`);
-    member.smallDisk = true;
+    execaSync("mount", mount);
+    onSmallDisk.add(member);
   },
   cleanUp: async (members) => {
-    for (const member of members.filter(({ smallDisk }) => smallDisk)) {
+    for (const member of members.filter((one) => onSmallDisk.has(one))) {
       // The files are copied to the run folder before the file system is removed.
       const copy = `${member.filesDir}.copy`;
       freeDisk(member.filesDir);
       cpSync(member.filesDir, copy, { recursive: true });
-      spawnSync("umount", [member.filesDir]);
+      execaSync("umount", [member.filesDir], { reject: false });
       rmSync(member.filesDir, { recursive: true, force: true });
       renameSync(copy, member.filesDir);
-      member.smallDisk = false;
+      onSmallDisk.delete(member);
     }
   },
   strike: async (field, holdMs) => {
-    const member = field.cluster.members.find(({ smallDisk }) => smallDisk);
+    const member = field.cluster.servers.find((one) => onSmallDisk.has(one));
     if (member === undefined) throw new Error("No server has a small disk");
     await field.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {

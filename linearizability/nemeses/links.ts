@@ -36,7 +36,7 @@ function some(field: Field): {
   readonly targets: readonly number[];
   readonly where: string;
 } {
-  const { network, members, ids } = field.cluster;
+  const { network, servers: members, ids } = field.cluster;
   const clients = field.random.chance(0.5) ? network.clientLinks : [];
   if (field.random.chance(0.4)) return { links: [...network.peerLinks, ...clients], targets: ids, where: "everywhere" };
   const { id } = field.random.pick(members);
@@ -106,7 +106,7 @@ const tornFrames: Nemesis = {
   about: "no connection carries more than a few hundred bytes before it breaks",
   kind: "network",
   strike: (field, holdMs) => {
-    const { network, members } = field.cluster;
+    const { network, servers: members } = field.cluster;
     const { id } = field.random.pick(members);
     const links = [...network.peerLinks, ...network.clientLinks].filter((link) => link.from === id || link.to === id);
     const disturbance = { cutAfterBytes: () => field.random.int(1, 600) };

@@ -8,17 +8,17 @@ import { join } from "node:path";
 import type { Random } from "../../src/testing/random.ts";
 import { killTraced, noteWrites, straceLacks } from "../cluster/disk/strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "../cluster/disk/unsynced.ts";
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 const NOTES = "writes.strace";
 
-function notesOf(member: Member): string {
+function notesOf(member: ServerProcess): string {
   return join(member.directory, NOTES);
 }
 
-async function powerFailure(field: Field, members: readonly Member[], holdMs: number): Promise<void> {
+async function powerFailure(field: Field, members: readonly ServerProcess[], holdMs: number): Promise<void> {
   await field.fault(ids(members), `power failure at ${named(members)}`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
@@ -31,7 +31,7 @@ async function powerFailure(field: Field, members: readonly Member[], holdMs: nu
 }
 
 /** Keeps a random prefix of the unsynced writes and a part of the next one; the rest is undone. */
-function lose(member: Member, random: Random): string {
+function lose(member: ServerProcess, random: Random): string {
   const notes = existsSync(notesOf(member)) ? readFileSync(notesOf(member), "latin1") : "";
   const writes = unsyncedWrites(notes).filter(({ file }) => file.startsWith(member.filesDir) && existsSync(file));
   // The restarted server gets a new record.
@@ -57,14 +57,14 @@ function blank({ file, offset, length }: UnsyncedWrite, survives: number): void 
   }
 }
 
-async function watchWrites(members: readonly Member[]): Promise<void> {
+async function watchWrites(members: readonly ServerProcess[]): Promise<void> {
   for (const member of members) {
     rmSync(notesOf(member), { force: true });
     member.wrap = (launch) => noteWrites(launch, notesOf(member));
   }
 }
 
-async function forget(members: readonly Member[]): Promise<void> {
+async function forget(members: readonly ServerProcess[]): Promise<void> {
   for (const member of members) rmSync(notesOf(member), { force: true });
 }
 
@@ -79,7 +79,7 @@ export const LOST_WRITES_NEMESES: readonly Nemesis[] = [
     cleanUp: forget,
     strike: async (field, holdMs) => {
       const all = field.random.chance(0.6);
-      const members = all ? field.cluster.members : [await field.leader()];
+      const members = all ? field.cluster.servers : [await field.leader()];
       await powerFailure(field, members, all ? holdMs / 3 : holdMs);
     },
   },

@@ -2,8 +2,8 @@
  * Changes of membership: server lists that shrink and grow by restarts, and foreign servers that claim to be members.
  */
 import { nonsense, say } from "../../src/testing/support/invalid-messages.ts";
-import type { Member } from "../cluster/member.ts";
 import { PEER_PORTS } from "../cluster/network/network.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -13,11 +13,11 @@ const STRANGERS = 6;
  * Restarts servers one after the other with another list, some by kill -9 and some before the previous one serves
  * again.
  */
-async function restartWith(field: Field, members: readonly Member[], listed: readonly number[]): Promise<void> {
+async function restartWith(field: Field, members: readonly ServerProcess[], listed: readonly number[]): Promise<void> {
   for (const member of field.random.shuffled(members)) {
     member.heldDown = true;
     await (field.random.chance(0.5) ? member.kill() : member.stop());
-    member.relist(listed);
+    field.cluster.setMembers(member, listed);
     startAll([member]);
     if (field.random.chance(0.7)) await field.hold(field.random.int(500, 2500));
   }
@@ -33,7 +33,7 @@ const resize: Nemesis = {
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
   strike: async (field, holdMs) => {
     const { cluster, random } = field;
-    const shuffled = random.shuffled(cluster.members);
+    const shuffled = random.shuffled(cluster.servers);
     const [staying, leaving] = [shuffled.slice(0, cluster.quorum), shuffled.slice(cluster.quorum)];
     await field.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
       inject: async () => {
@@ -43,12 +43,12 @@ const resize: Nemesis = {
       },
       during: () => field.hold(holdMs / 2),
       heal: async () => {
-        for (const member of leaving) member.relist();
+        for (const member of leaving) field.cluster.setMembers(member);
         startAll(leaving);
         await restartWith(field, staying, cluster.ids);
       },
     });
-    await cluster.serving(20_000).catch(() => {});
+    await cluster.serves(20_000).catch(() => {});
   },
 };
 
@@ -61,7 +61,7 @@ const strangers: Nemesis = {
     const { cluster, random } = field;
     const one = (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
-      const { ports } = random.pick(cluster.members);
+      const { ports } = random.pick(cluster.servers);
       return say(ports[port], nonsense(port, cluster.ids, random));
     };
     await field.fault(cluster.ids, `${STRANGERS} strangers at a time at the ports between servers`, {

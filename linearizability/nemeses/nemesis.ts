@@ -5,8 +5,8 @@
 import { setTimeout as wait } from "node:timers/promises";
 import type { Random } from "../../src/testing/random.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Member } from "../cluster/member.ts";
-import type { Settings } from "../cluster/settings.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
+import type { Settings } from "../cluster/zoo-cfg.ts";
 import type { Recorder } from "../run/recorder.ts";
 import type { Stage } from "../workloads/workload-context.ts";
 
@@ -28,9 +28,9 @@ export interface Nemesis {
   /** A sentence why it cannot run here; null if it can. */
   readonly lacks?: (cluster: { readonly kind: string; readonly servers: number }) => string | null;
   /** Called before the servers start for the first time. */
-  readonly prepare?: (members: readonly Member[], random: Random) => Promise<void>;
+  readonly prepare?: (members: readonly ServerProcess[], random: Random) => Promise<void>;
   /** Called after the servers have ended for the last time. */
-  readonly cleanUp?: (members: readonly Member[]) => Promise<void>;
+  readonly cleanUp?: (members: readonly ServerProcess[]) => Promise<void>;
   readonly strike: (field: Field, holdMs: number) => Promise<void>;
 }
 
@@ -96,28 +96,28 @@ export class Field {
   }
 
   /** The leader as last observed; a random server if there is none. */
-  async leader(): Promise<Member> {
-    return this.cluster.leader().catch(() => this.random.pick(this.cluster.members));
+  async leader(): Promise<ServerProcess> {
+    return this.cluster.leader().catch(() => this.random.pick(this.cluster.servers));
   }
 
-  async follower(): Promise<Member> {
+  async follower(): Promise<ServerProcess> {
     const leader = await this.leader();
-    return this.random.pick(this.cluster.members.filter((member) => member !== leader));
+    return this.random.pick(this.cluster.servers.filter((member) => member !== leader));
   }
 
   /** A random set of servers whose loss leaves a quorum. */
-  minority(): Member[] {
-    const { members, quorum } = this.cluster;
+  minority(): ServerProcess[] {
+    const { servers: members, quorum } = this.cluster;
     return this.random.shuffled(members).slice(0, members.length - quorum);
   }
 }
 
-export function ids(members: readonly Member[]): number[] {
+export function ids(members: readonly ServerProcess[]): number[] {
   return members.map((member) => member.id).sort((a, b) => a - b);
 }
 
 /** "server 2", "servers 1 and 3". */
-export function named(members: readonly Member[]): string {
+export function named(members: readonly ServerProcess[]): string {
   const [first, ...rest] = ids(members);
   if (rest.length === 0) return `server ${first}`;
   return `servers ${[first, ...rest.slice(0, -1)].join(", ")} and ${rest[rest.length - 1]}`;

@@ -1,7 +1,7 @@
 /** Changes that an operator makes on purpose while the ensemble serves: another leader, other members. */
 
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { SUPER_DIGEST, SUPER_HEADERS } from "../cluster/super-user.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
@@ -72,8 +72,8 @@ const reconfig: Nemesis = {
 };
 
 /** Repeats the request to the other servers until they accept it, for example because the new member is in step. */
-async function reconfigured({ cluster }: Field, changed: Member, change: ReconfigOptions): Promise<void> {
-  const others = cluster.members.filter((member) => member !== changed);
+async function reconfigured({ cluster }: Field, changed: ServerProcess, change: ReconfigOptions): Promise<void> {
+  const others = cluster.servers.filter((member) => member !== changed);
   const zk = connect(others.map(({ ports }) => `127.0.0.1:${ports.client}`).join(","));
   const untilMs = performance.now() + CHANGED_WITHIN_MS;
   try {

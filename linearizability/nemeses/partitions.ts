@@ -1,20 +1,21 @@
 /** Network partitions, which either hold back bytes until they heal, or reset connections and refuse new ones. */
-import type { Member } from "../cluster/member.ts";
+
 import { PEER_PORTS, type PeerPort } from "../cluster/network/network.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 
 /** Directions in which all traffic is blocked. */
-type Broken = readonly (readonly [from: Member, to: Member])[];
+type Broken = readonly (readonly [from: ServerProcess, to: ServerProcess])[];
 
 type Style = "silent" | "reset";
 
 interface Plan {
-  readonly targets: readonly Member[];
+  readonly targets: readonly ServerProcess[];
   readonly detail: string;
   readonly broken: Broken;
   readonly ports?: readonly PeerPort[];
   /** Servers that clients cannot reach either. */
-  readonly unreachable?: readonly Member[];
+  readonly unreachable?: readonly ServerProcess[];
 }
 
 async function partition(field: Field, plan: Plan, holdMs: number): Promise<void> {
@@ -44,12 +45,12 @@ function resetRefused(field: Field): void {
     if (link.forth.refuse || link.back.refuse) link.reset();
 }
 
-function bothWays(some: readonly Member[], others: readonly Member[]): Broken {
+function bothWays(some: readonly ServerProcess[], others: readonly ServerProcess[]): Broken {
   return some.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
 }
 
-function without(field: Field, members: readonly Member[]): Member[] {
-  return field.cluster.members.filter((member) => !members.includes(member));
+function without(field: Field, members: readonly ServerProcess[]): ServerProcess[] {
+  return field.cluster.servers.filter((member) => !members.includes(member));
 }
 
 const halves: Nemesis = {
@@ -87,7 +88,7 @@ const bridge: Nemesis = {
   about: "two halves that only one server in the middle can reach",
   kind: "network",
   strike: (field, holdMs) => {
-    const [middle, ...rest] = field.random.shuffled(field.cluster.members) as [Member, ...Member[]];
+    const [middle, ...rest] = field.random.shuffled(field.cluster.servers) as [ServerProcess, ...ServerProcess[]];
     const half = Math.ceil(rest.length / 2);
     const broken = bothWays(rest.slice(0, half), rest.slice(half));
     return partition(
@@ -104,7 +105,7 @@ const ring: Nemesis = {
   kind: "network",
   lacks: ({ servers }) => (servers < 5 ? "a ring of majorities takes five servers" : null),
   strike: (field, holdMs) => {
-    const order = field.random.shuffled(field.cluster.members);
+    const order = field.random.shuffled(field.cluster.servers);
     const count = order.length;
     const apart = (a: number, b: number) => Math.min((a - b + count) % count, (b - a + count) % count) > 1;
     const broken = order.flatMap((from, a) => order.filter((_, b) => apart(a, b)).map((to) => [from, to] as const));

@@ -1,5 +1,5 @@
 /** Faults of processes: killed, paused, or restarted one after the other. */
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { SESSION_MS } from "../workloads/workload-context.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 
@@ -7,7 +7,7 @@ import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 const PAST_SESSIONS_MS = SESSION_MS * 1.5;
 
 /** Sends SIGKILL; the servers are restarted after `holdMs`. */
-async function kill(field: Field, members: readonly Member[], what: string, holdMs: number): Promise<void> {
+async function kill(field: Field, members: readonly ServerProcess[], what: string, holdMs: number): Promise<void> {
   await field.fault(ids(members), `${named(members)} killed (${what})`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
@@ -18,14 +18,14 @@ async function kill(field: Field, members: readonly Member[], what: string, hold
   });
 }
 
-export function startAll(members: readonly Member[]): void {
+export function startAll(members: readonly ServerProcess[]): void {
   for (const member of members) {
     member.heldDown = false;
     if (!member.running) member.start();
   }
 }
 
-async function pause(field: Field, members: readonly Member[], what: string, holdMs: number): Promise<void> {
+async function pause(field: Field, members: readonly ServerProcess[], what: string, holdMs: number): Promise<void> {
   const alive = members.filter((member) => member.running);
   await field.fault(ids(alive), `${named(alive)} paused (${what})`, {
     inject: () => {
@@ -60,7 +60,7 @@ const killQuorum: Nemesis = {
   changesLeader: true,
   strike: async (field, holdMs) => {
     const leader = await field.leader();
-    const others = field.random.shuffled(field.cluster.members.filter((member) => member !== leader));
+    const others = field.random.shuffled(field.cluster.servers.filter((member) => member !== leader));
     await kill(field, [leader, ...others.slice(0, field.cluster.quorum - 1)], "a quorum", holdMs / 2);
   },
 };
@@ -70,7 +70,7 @@ const killAll: Nemesis = {
   about: "kill -9 of every server at once",
   kind: "process",
   changesLeader: true,
-  strike: (field, holdMs) => kill(field, field.cluster.members, "all at once", holdMs / 3),
+  strike: (field, holdMs) => kill(field, field.cluster.servers, "all at once", holdMs / 3),
 };
 
 const killLoop: Nemesis = {
@@ -107,7 +107,7 @@ const pauseAll: Nemesis = {
   name: "pause-all",
   about: "all servers are paused for longer than the session timeout",
   kind: "process",
-  strike: (field, holdMs) => pause(field, field.cluster.members, "all", holdMs),
+  strike: (field, holdMs) => pause(field, field.cluster.servers, "all", holdMs),
 };
 
 const rollingRestart: Nemesis = {
@@ -117,7 +117,7 @@ const rollingRestart: Nemesis = {
   changesLeader: true,
   strike: async (field) => {
     const leader = await field.leader();
-    const order = [...field.random.shuffled(field.cluster.members.filter((member) => member !== leader)), leader];
+    const order = [...field.random.shuffled(field.cluster.servers.filter((member) => member !== leader)), leader];
     for (const member of order) {
       if (field.over) return;
       await field.fault([member.id], `${named([member])} restarted in order`, {
@@ -128,7 +128,7 @@ const rollingRestart: Nemesis = {
         during: () => field.hold(field.random.int(100, 600)),
         heal: () => startAll([member]),
       });
-      await field.cluster.serving(20_000).catch(() => {});
+      await field.cluster.serves(20_000).catch(() => {});
     }
   },
 };

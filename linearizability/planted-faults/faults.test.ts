@@ -1,7 +1,6 @@
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { ensureBuilt } from "../cluster/launch.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { PLANTED_FAULTS } from "./faults.ts";
@@ -9,10 +8,7 @@ import { PLANTED_FAULTS } from "./faults.ts";
 const CHECKOUT = new URL("../../", import.meta.url);
 
 test("the text that each planted fault replaces occurs exactly once in the build", { timeout: 120_000 }, () => {
-  const { status, stderr } = spawnSync(process.execPath, [fileURLToPath(new URL("bin/build.js", CHECKOUT))], {
-    encoding: "utf8",
-  });
-  expect([status, stderr]).toEqual([0, ""]);
+  ensureBuilt();
   for (const { name, file, before } of PLANTED_FAULTS) {
     const text = readFileSync(new URL(`build/${file}`, CHECKOUT), "utf8");
     expect([name, text.split(before).length - 1]).toEqual([name, 1]);

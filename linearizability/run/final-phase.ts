@@ -1,7 +1,7 @@
 /** After the faults: reads all nodes from every server after a sync, and checks that all servers have the same tree. */
 
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Member } from "../cluster/member.ts";
+import type { ServerProcess } from "../cluster/server-process.ts";
 import { until } from "../cluster/until.ts";
 import { attempt, type Stage } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
@@ -15,7 +15,7 @@ const CAUGHT_UP_WITHIN_MS = 20_000;
 
 /** @returns problems as sentences */
 export async function finalPhase(cluster: Cluster, stage: Stage, recorder: Recorder): Promise<string[]> {
-  const clients = await Promise.all(cluster.members.map((member) => onlyOn(cluster, stage, member)));
+  const clients = await Promise.all(cluster.servers.map((member) => onlyOn(cluster, stage, member)));
   const [first] = clients as [RecordedClient, ...RecordedClient[]];
   await attempt(() => first.zk.create("/final"));
   await Promise.all(Array.from({ length: FILLER }, (_, i) => attempt(() => first.zk.setData("/final", String(i)))));
@@ -25,7 +25,7 @@ export async function finalPhase(cluster: Cluster, stage: Stage, recorder: Recor
   return [...findings, ...(await sameDigests(cluster, recorder))];
 }
 
-async function onlyOn(cluster: Cluster, stage: Stage, member: Member): Promise<RecordedClient> {
+async function onlyOn(cluster: Cluster, stage: Stage, member: ServerProcess): Promise<RecordedClient> {
   const link = cluster.network.clientLinks.find(({ to }) => to === member.id);
   if (link === undefined) throw new Error(`No link to server ${member.id}`);
   const client = stage.open(stage.random(`final ${member.id}`), {
@@ -54,7 +54,7 @@ async function readAll(client: RecordedClient): Promise<void> {
 }
 
 async function sameZxid(cluster: Cluster): Promise<string[]> {
-  const zxids = async () => Promise.all(cluster.members.map((member) => cluster.lastZxid(member)));
+  const zxids = async () => Promise.all(cluster.servers.map((member) => cluster.lastZxid(member)));
   try {
     await until("all servers at one zxid", async () => new Set(await zxids()).size === 1, {
       timeoutMs: CAUGHT_UP_WITHIN_MS,
@@ -72,7 +72,7 @@ async function sameZxid(cluster: Cluster): Promise<string[]> {
 async function sameDigests(cluster: Cluster, recorder: Recorder): Promise<string[]> {
   const findings: string[] = [];
   const known = new Map<number, { readonly digest: string; readonly server: number }>();
-  for (const member of cluster.members) {
+  for (const member of cluster.servers) {
     for (const [zxid, digest] of await cluster.digests(member)) {
       recorder.write({ kind: "digest", t: recorder.now(), server: member.id, zxid, digest });
       const other = known.get(zxid);

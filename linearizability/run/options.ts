@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { atLeast, commandLine, integer, type OptionsOf } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { isBuild } from "../cluster/settings.ts";
+import { isBuild } from "../cluster/launch.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { planRun, type RunPlan, TIERS, type Tier, tierPlans } from "./tiers.ts";
@@ -49,8 +49,8 @@ export const command = commandLine(
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);
 
 export function plansOf(options: OptionsOf<typeof command>): readonly RunPlan[] {
-  const { seed = 1 + Math.floor(Math.random() * 1e6), load, peer: kind, serverBuild = null } = options;
-  const subject = { seed, load, kind, serverBuild };
+  const { seed = 1 + Math.floor(Math.random() * 1e6), load, peer, serverBuild = null } = options;
+  const subject = { seed, load, kind: peer === "zookeeper" ? "apache" : peer, serverBuild } as const;
   if (SINGLE_RUN.every((name) => command.getOptionValueSource(name) === "default"))
     return tierPlans(options.tier, subject);
   const { servers, seconds, workload: workloads, nemesis: nemeses } = options;

@@ -28,7 +28,7 @@ export class Progress {
   }
 
   #show({ counts, tally }: Recorder, cluster: Cluster): void {
-    const servers = cluster.members.map((member) => {
+    const servers = cluster.servers.map((member) => {
       if (!member.running) return `${member.id}:down`;
       return `${member.id}:${member.paused ? "paused" : cluster.role(member)}`;
     });

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { Random } from "../../src/testing/random.ts";
 import { Cluster } from "../cluster/cluster.ts";
-import { type Settings, systemName, TICK_MS } from "../cluster/settings.ts";
+import { apacheVersion } from "../cluster/installed.ts";
+import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, type RunManifest, type ServerLine } from "../history/format.ts";
 import { recordLeftFiles } from "../history/left-files.ts";
 import { everything } from "../nemeses/everything.ts";
@@ -90,10 +91,10 @@ export async function run(options: RunOptions): Promise<RunResult> {
     options.started(recorder, cluster);
     await performed(options, { cluster, recorder, random, nemeses, findings });
     interrupted = signal.aborted;
-    if (!interrupted) await cluster.stop();
+    if (!interrupted) await cluster.stopAll();
   } finally {
-    await cluster.close();
-    for (const nemesis of nemeses) await nemesis.cleanUp?.(cluster.members);
+    await cluster[Symbol.asyncDispose]();
+    for (const nemesis of nemeses) await nemesis.cleanUp?.(cluster.servers);
     if (interrupted) await recorder.close();
     else {
       recordLeftFiles(directory, cluster.ids);
@@ -117,7 +118,7 @@ interface Scene {
 async function performed(options: RunOptions, scene: Scene): Promise<void> {
   const { plan, signal, say } = options;
   const { cluster, recorder, findings } = scene;
-  await cluster.serving(SERVING_WITHIN_MS);
+  await cluster.serves(SERVING_WITHIN_MS);
   const shared = await cluster.network.openClientLinks();
   const workloads = [...WORKLOADS.filter(({ name }) => plan.workloads.includes(name)), vanishing];
   const stage = new Stage({
@@ -155,9 +156,9 @@ async function performed(options: RunOptions, scene: Scene): Promise<void> {
   recorder.phase("final");
   say("final: synced reads and digests");
   try {
-    await cluster.serving(SERVING_WITHIN_MS);
+    await cluster.serves(SERVING_WITHIN_MS);
   } catch {
-    const silent = cluster.members.filter((member) => cluster.role(member) === "looking").map(({ id }) => id);
+    const silent = cluster.servers.filter((member) => cluster.role(member) === "looking").map(({ id }) => id);
     findings.push(
       `Not every server serves after the last fault: ${silent.join(", ")} ${silent.length > 1 ? "do" : "does"} not.`,
     );
@@ -239,7 +240,7 @@ function manifest({ plan, directory }: RunOptions, settings: Settings): RunManif
     command: plan.command,
     seed: plan.seed,
     box: plan.kind === "zoetrope" ? "white" : "black",
-    system: systemName(plan.kind),
+    system: plan.kind === "zoetrope" ? "zoetrope" : `zookeeper ${apacheVersion ?? ""}`.trim(),
     servers: Array.from({ length: plan.servers }, (_, index) => index + 1),
     workloads: plan.workloads,
     nemeses: plan.nemeses,

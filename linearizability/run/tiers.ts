@@ -1,11 +1,11 @@
 /** The runs of each tier, and what each must reach to count as evidence. */
-import type { SystemKind } from "../cluster/member.ts";
+import type { ServerKind } from "../cluster/launch.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 
 export interface RunPlan {
   readonly seed: number;
-  readonly kind: SystemKind;
+  readonly kind: ServerKind;
   /** Directory of another build for the servers; null: the build that is running. */
   readonly serverBuild: string | null;
   readonly servers: number;

@@ -3,7 +3,7 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as wait } from "node:timers/promises";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Settings } from "../cluster/settings.ts";
+import type { Settings } from "../cluster/zoo-cfg.ts";
 import { RecordedClient } from "../run/recorded-client.ts";
 import type { Recorder } from "../run/recorder.ts";
 

@@ -2,12 +2,12 @@
  * `npm run check:alerts`: causes every situation for which deploy/prometheus/alerts.yml has an alert, with three
  * servers and a real Prometheus. Takes about a minute. Needs Debian's packages prometheus and strace.
  */
-import { spawnSync } from "node:child_process";
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect as connectSocket, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
@@ -30,7 +30,7 @@ const command = commandLine(
 
 async function main(): Promise<number> {
   for (const tool of ["prometheus", "strace"])
-    if (spawnSync(tool, ["--version"]).error !== undefined) {
+    if (execaSync(tool, ["--version"], { reject: false }).failed) {
       say(`${tool} is not installed: nothing was checked.`);
       return 1;
     }

@@ -4,7 +4,7 @@ import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/server-process.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import { runCli } from "../../src/cli/shell/command.ts";
 
 interface Outcome {

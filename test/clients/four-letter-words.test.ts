@@ -7,7 +7,8 @@ import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
 import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
-import type { ServerKind, ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
 const HOLDER = fileURLToPath(new URL("kazoo_holder.py", import.meta.url));

@@ -3,7 +3,7 @@
  * verify the tests themselves.
  */
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/server-process.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 
 const oracle = process.env["ZOETROPE_ORACLE"];
 

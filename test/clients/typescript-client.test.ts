@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/server-process.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
 import {
   BadVersion,

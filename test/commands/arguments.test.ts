@@ -1,8 +1,9 @@
 /** Every command shows its usage, answers a wrong option with a sentence, and works with `… | head -1`. */
-import { spawn } from "node:child_process";
+
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
+import { execa } from "execa";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -25,10 +26,10 @@ interface Outcome {
 
 /** `unread`: whether its output goes into a pipe that nobody reads. */
 async function run(args: readonly string[], { unread = false } = {}): Promise<Outcome> {
-  const child = spawn(process.execPath, args, { cwd: inCheckout("."), stdio: ["ignore", "pipe", "pipe"] });
+  const child = execa(process.execPath, args, { cwd: inCheckout("."), stdin: "ignore", buffer: false, reject: false });
   if (unread) child.stdout.destroy();
   const read = [unread ? "" : text(child.stdout), text(child.stderr)] as const;
-  const [[code], output, errors] = await Promise.all([once(child, "close"), ...read]);
+  const [{ exitCode: code = null }, output, errors] = await Promise.all([child, ...read]);
   return { code, output, errors };
 }
 
@@ -81,7 +82,7 @@ test("every npm script parses its arguments and prints its usage with runCommand
 });
 
 test("a test ensemble keeps running when its output is no longer read, and obeys no web page", async () => {
-  const child = spawn(process.execPath, ["bin/zoetrope", "test", "--json"], { cwd: inCheckout(".") });
+  const child = execa(process.execPath, ["bin/zoetrope", "test", "--json"], { reject: false, cwd: inCheckout(".") });
   onTestFinished(() => void child.kill());
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   child.stdout.destroy();

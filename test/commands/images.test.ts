@@ -1,26 +1,24 @@
 /** The file tree of a container image, with the commands, environment variables and probes of public Helm charts. */
-import { spawnSync } from "node:child_process";
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { askFourLetterWord } from "../../linearizability/cluster/four-letter-word.ts";
+import { ensureBuilt } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
+import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const BUILT = { ZOETROPE_SKIP_BUILD: "1" };
 
 /** Creates a directory with the image's contents. */
 function laidOut(): string {
-  spawnSync(process.execPath, [inCheckout("bin/build.js")]);
+  ensureBuilt();
   const root = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  const { status, stderr } = spawnSync(inCheckout("deploy/image/lay-out.sh"), [root, inCheckout(".")], {
-    encoding: "utf8",
-  });
-  expect([status, stderr]).toEqual([0, ""]);
+  expect(execaSync(inCheckout("deploy/image/lay-out.sh"), [root, inCheckout(".")]).stderr).toBe("");
   return root;
 }
 
@@ -86,7 +84,7 @@ test("the official image: variables, entry point, zkServer.sh status", { timeout
     log,
   );
   // `ruok` is answered before the server has read its data.
-  await expect.poll(() => askFourLetterWord(port!, "srvr")).toContain("Mode: ");
+  await expect.poll(() => askFourLetterWord("127.0.0.1", port!, "srvr")).toContain("Mode: ");
   const status = await execa(join(root, "usr/local/bin/zkServer.sh"), ["status"], { env: { ...BUILT, ...env } });
   expect(status.stdout).toBe(
     `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\nMode: standalone`,

@@ -2,14 +2,15 @@
  * `bin/zoetrope server CONFIG` as a service manager uses it: the process is the server, and errors at the start are one
  * line.
  */
+
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { zoetrope } from "../../linearizability/cluster/command.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
+import { freePorts, serverPorts } from "../../linearizability/cluster/ports.ts";
 import { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
@@ -94,7 +95,7 @@ test("a server list in dynamicConfigFile makes one ensemble of three servers", {
 test("a copied configuration with another port does not start a second server in the same directory", {
   timeout: 60_000,
 }, async () => {
-  const [port, other] = await freePorts(2);
+  const [port] = await freePorts(1);
   await using ensemble = await startEnsemble({ servers: 1 });
   const { directory, pid } = ensemble.servers[0]!;
   const { file } = configured(`clientPort=${port}`, `dataLogDir=${directory}`);
@@ -102,13 +103,9 @@ test("a copied configuration with another port does not start a second server in
   expect(exitCode).toBe(1);
   expect(output).toMatch(line("ERROR", `${directory} is in use by process ${pid} on .*/zoo.cfg, since .*`));
   await ensemble.killAll();
-  const again = new ServerProcess({
-    kind: "zoetrope",
-    id: 0,
-    clientPort: other!,
-    directory,
-    zooCfg: `dataDir=${directory}\nclientPort=${other}\nclientPortAddress=127.0.0.1\n`,
-  });
+  const ports = (await serverPorts(1))[0]!;
+  const zooCfg = `dataDir=${directory}\nclientPort=${ports.client}\nclientPortAddress=127.0.0.1\n`;
+  const again = new ServerProcess({ kind: "zoetrope", ports, directory, zooCfg });
   again.start();
   expect(await again.serves()).toBe("standalone");
   await again.kill();

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { zoetrope, zoetropeConversation } from "../../linearizability/cluster/command.ts";
-import { askFourLetterWord } from "../../linearizability/cluster/four-letter-word.ts";
+import { zoetrope, zoetropeConversation } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
+import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { connect } from "../../src/client/index.ts";
 
 function temporaryDirectory(): string {
@@ -104,7 +104,7 @@ test("the servers end with the command, even after kill -9", { timeout: 60_000 }
   start.signal("SIGKILL");
   await until(
     "the server to go",
-    async () => (await askFourLetterWord(Number(port), "ruok").catch(() => "gone")) === "gone",
+    async () => (await askFourLetterWord("127.0.0.1", Number(port), "ruok").catch(() => "gone")) === "gone",
   );
 });
 

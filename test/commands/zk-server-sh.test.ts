@@ -2,7 +2,6 @@
  * `zkServer.sh start` and `stop` use a pid file, which remains after a crash; its pid may belong to another process by
  * then.
  */
-import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +20,7 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
   mkdirSync(data);
   const settings = [`dataDir=${data}`, `clientPort=${port}`, "clientPortAddress=127.0.0.1", "admin.enableServer=false"];
   writeFileSync(join(root, "zoo.cfg"), settings.join("\n"));
-  const stranger = spawn("sleep", ["60"], { stdio: "ignore" });
+  const stranger = execa("sleep", ["60"], { reject: false, stdio: "ignore" });
   const zkServer = async (command: string): Promise<string> => {
     const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs") };
     return (await execa(inCheckout("bin/zkServer.sh"), [command], { env, reject: false })).stdout;

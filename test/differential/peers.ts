@@ -2,12 +2,9 @@
  * The two sides of a comparison: our server in this process, and Apache's over a socket. Both have the same interface
  * of bytes and frames.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+
 import { connect as connectSocket, type Socket } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { FrameDecoder } from "../../src/common/protocol/jute/frame-decoder.ts";
 import type { RawClient } from "../../src/testing/support/raw-client.ts";
 import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
@@ -158,46 +155,21 @@ export class Sides {
   readonly peers: readonly Peer[];
   /** Data directory of Apache's server. */
   readonly directory: string;
-  readonly #apache: ServerProcess;
+  readonly #apache: Ensemble;
 
-  private constructor(apache: ServerProcess, directory: string, clientPort: number) {
+  private constructor(apache: Ensemble) {
     this.#apache = apache;
-    this.directory = directory;
-    this.peers = [new OwnPeer(this.own), new ApachePeer(clientPort)];
+    this.directory = apache.server(1).dataDir;
+    this.peers = [new OwnPeer(this.own), new ApachePeer(apache.server(1).clientPort)];
   }
 
-  /** `settings`: additional lines of Apache's zoo.cfg. */
-  static async start(settings: readonly string[] = []): Promise<Sides> {
-    const [clientPort] = (await freePorts(1)) as [number];
-    const directory = mkdtempSync(join(tmpdir(), "zoetrope-differential-"));
-    const zooCfg = [
-      `dataDir=${directory}`,
-      `clientPort=${clientPort}`,
-      "clientPortAddress=127.0.0.1",
-      "tickTime=2000",
-      "minSessionTimeout=4000",
-      `maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
-      "maxClientCnxns=0",
-      "admin.enableServer=false",
-      "4lw.commands.whitelist=*",
-      ...settings,
-      "",
-    ].join("\n");
-    const sides = new Sides(
-      new ServerProcess({ kind: "apache", id: 1, clientPort, directory, zooCfg }),
-      directory,
-      clientPort,
-    );
-    sides.#apache.start();
-    await sides.#apache.serves(60_000).catch(async (error) => {
-      await sides.end();
-      throw error;
-    });
-    return sides;
+  /** `more`: additional lines of Apache's zoo.cfg. */
+  static async start(more: readonly string[] = []): Promise<Sides> {
+    const settings = ["tickTime=2000", `maxSessionTimeout=${SESSION_TIMEOUT_MS}`, "maxClientCnxns=0", ...more];
+    return new Sides(await startEnsemble({ servers: 1, kind: "apache", settings, timeoutMs: 60_000 }));
   }
 
-  async end(): Promise<void> {
-    await this.#apache.kill();
-    rmSync(this.directory, { recursive: true, force: true });
+  end(): Promise<void> {
+    return this.#apache[Symbol.asyncDispose]();
   }
 }

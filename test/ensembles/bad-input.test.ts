@@ -157,9 +157,7 @@ describe("invalid input from clients", () => {
   });
 
   test.each(["quorum", "election"])("invalid bytes on the %s port end only that connection", async (kind) => {
-    const member = readFileSync(join(server.directory, "zoo.cfg"), "utf8");
-    const [, quorum, election] = new RegExp(`^server.${server.id}=127.0.0.1:(\\d+):(\\d+)`, "m").exec(member)!;
-    const port = Number(kind === "quorum" ? quorum : election);
+    const port = kind === "quorum" ? server.ports.quorum : server.ports.election;
     for (const [index, length] of [1, 40, 4096, 300_000].entries()) await exchange(port, garbage(length, index + 1));
     await exchange(port, int(-1), garbage(100));
     await exchange(port, long(-65536n), long(99n), int(1 << 30), garbage(100));

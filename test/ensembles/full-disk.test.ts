@@ -1,7 +1,7 @@
 /** Full disks: file systems of a few megabytes, which only root on Linux can mount. */
-import { spawnSync } from "node:child_process";
+
 import { mkdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { execaSync } from "execa";
 import { expect, test } from "vitest";
 import { fillDisk, freeDisk } from "../../linearizability/cluster/disk/fill-disk.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
@@ -15,13 +15,12 @@ const mayMount = process.platform === "linux" && process.getuid?.() === 0 && tmp
 function tmpfsMounts(): boolean {
   const probe = "/tmp/zoetrope-tmpfs-probe";
   mkdirSync(probe, { recursive: true });
-  const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "probe", probe]).status === 0;
-  if (mounted) spawnSync("umount", [probe]);
+  const mounted =
+    execaSync("mount", ["-t", "tmpfs", "-o", "size=64k", "probe", probe], { reject: false }).exitCode === 0;
+  if (mounted) execaSync("umount", [probe]);
   rmSync(probe, { recursive: true, force: true });
   return mounted;
 }
-
-const filesOf = (server: ServerProcess): string => join(server.directory, "version-2");
 
 /** Creates a separate disk of 16 MB for the files of each server. */
 class SmallDisks implements Disposable {
@@ -29,14 +28,14 @@ class SmallDisks implements Disposable {
 
   constructor(servers: readonly ServerProcess[]) {
     this.#servers = servers;
-    for (const directory of servers.map(filesOf)) {
+    for (const directory of servers.map((server) => server.filesDir)) {
       mkdirSync(directory, { recursive: true });
-      spawnSync("mount", ["-t", "tmpfs", "-o", "size=16m", "zoetrope", directory]);
+      execaSync("mount", ["-t", "tmpfs", "-o", "size=16m", "zoetrope", directory]);
     }
   }
 
   [Symbol.dispose](): void {
-    for (const server of this.#servers) spawnSync("umount", ["-l", filesOf(server)]);
+    for (const server of this.#servers) execaSync("umount", ["-l", server.filesDir], { reject: false });
   }
 }
 
@@ -63,10 +62,10 @@ test.runIf(mayMount)(
 
     for (const victim of [await ensemble.leader(), (await ensemble.followers())[0]!]) {
       await moreWrites();
-      fillDisk(filesOf(victim));
+      fillDisk(victim.filesDir);
       await until("the server to notice", () => / ERROR The disk is full: /.test(victim.log), { timeoutMs: 30_000 });
       await moreWrites();
-      freeDisk(filesOf(victim));
+      freeDisk(victim.filesDir);
       await until("the server to go on", () => / INFO {2}There is room /.test(victim.log), { timeoutMs: 30_000 });
       await ensemble.serves();
     }
@@ -75,7 +74,7 @@ test.runIf(mayMount)(
     // Uses its own session, because reads after a write wait for it.
     const reader = connect(ensemble.addresses);
     await reader.exists("/load");
-    for (const server of ensemble.servers) fillDisk(filesOf(server));
+    for (const server of ensemble.servers) fillDisk(server.filesDir);
     // Writes still succeed while the logs have allocated blocks. After that, there is no write for longer than
     // syncLimit, and sessions must survive.
     for (let before = -1; writer.acknowledged.size !== before; ) {
@@ -84,7 +83,7 @@ test.runIf(mayMount)(
     }
     expect((await reader.exists("/load"))?.version).toBe(0);
     expect(ensemble.running).toHaveLength(3);
-    for (const server of ensemble.servers) freeDisk(filesOf(server));
+    for (const server of ensemble.servers) freeDisk(server.filesDir);
     await moreWrites();
     await writer.stop();
     for (const server of ensemble.servers)

@@ -1,9 +1,9 @@
 /** `zoetrope lead N` on real processes. */
 
 import { expect, test } from "vitest";
-import { zoetrope } from "../../linearizability/cluster/command.ts";
 import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { SUPER_LOGIN, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
 import { until } from "../../linearizability/cluster/until.ts";

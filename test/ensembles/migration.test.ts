@@ -2,11 +2,10 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { zoetrope } from "../../linearizability/cluster/command.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
 import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
-import type { ServerKind } from "../../linearizability/cluster/server-process.ts";
+import { type ServerKind, zoetrope } from "../../linearizability/cluster/launch.ts";
 
 const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
 const isInstalled = apacheClassPath !== null && kazooPython !== null;

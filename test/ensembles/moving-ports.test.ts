@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { askFourLetterWord } from "../../linearizability/cluster/four-letter-word.ts";
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
+import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 
 function clientOf(port: number): ZooKeeper {
@@ -16,7 +16,7 @@ function clientOf(port: number): ZooKeeper {
 }
 
 const modeOf = (port: number): Promise<string | undefined> =>
-  askFourLetterWord(port, "srvr").then(
+  askFourLetterWord("127.0.0.1", port, "srvr").then(
     (answer) => /^Mode: (.+)$/m.exec(answer)?.[1],
     () => undefined,
   );

@@ -5,8 +5,9 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
-import type { ServerKind, ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 

@@ -1,9 +1,9 @@
 /** A Kerberos realm for a test: MIT's KDC on a port of 127.0.0.1, with keytabs for its principals. */
-import { spawnSync } from "node:child_process";
+
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
@@ -94,12 +94,9 @@ export class KerberosRealm implements AsyncDisposable {
   }
 
   #run(command: string, ...args: readonly string[]): void {
-    const { status, stdout, stderr } = spawnSync(command, args, {
-      encoding: "utf8",
-      env: { ...process.env, ...this.#environment },
-    });
+    const { stdout, stderr } = execaSync(command, args, { env: this.#environment });
     // kadmin.local exits with 0 if a query fails.
-    if (status !== 0 || /while/.test(stderr)) throw new Error(`${command} ${args.join(" ")}: ${stdout}${stderr}`);
+    if (/while/.test(stderr)) throw new Error(`${command} ${args.join(" ")}: ${stdout}${stderr}`);
   }
 }
 

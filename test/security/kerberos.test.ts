@@ -1,9 +1,9 @@
 /** Clients that log in with Kerberos: Apache ZooKeeper's shell, a KDC, and a server with a keytab. */
-import { spawnSync } from "node:child_process";
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
@@ -13,7 +13,7 @@ import { KerberosRealm, kerberos } from "./kerberos-realm.ts";
 const possible = kerberos && apacheClassPath !== null;
 const missing = kerberos ? "Apache ZooKeeper" : "krb5-kdc";
 const kazoo =
-  kazooPython !== null && spawnSync(kazooPython, ["-c", "import puresasl, kerberos"], { stdio: "ignore" }).status === 0;
+  kazooPython !== null && execaSync(kazooPython, ["-c", "import puresasl, kerberos"], { reject: false }).exitCode === 0;
 const SERVICE = "zookeeper/zk.test";
 
 describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => {

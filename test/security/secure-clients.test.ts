@@ -1,4 +1,5 @@
 /** Clients with TLS, certificates and SASL: which are accepted or refused, and the messages in the log. */
+
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { tmpdir } from "node:os";
@@ -7,10 +8,11 @@ import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { zoetrope } from "../../linearizability/cluster/command.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheTlsClassPath, javaCompiler, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
 
@@ -71,27 +73,19 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
       `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };
        Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="secret"; };`,
     );
-    const [clientPort, secure] = (await freePorts(2)) as [number, number];
-    securePort = secure;
-    const zooCfg = `tickTime=2000
-dataDir=${file("data")}
-clientPort=${clientPort}
-clientPortAddress=127.0.0.1
-secureClientPort=${secure}
-secureClientPortAddress=127.0.0.1
-client.portUnification=true
-admin.enableServer=false
-4lw.commands.whitelist=*
-ssl.keyStore.location=${file("tls.pem")}
-ssl.trustStore.location=${authority.certificate}
-ssl.crl=true
-zoetrope.ssl.crl.location=${crl}
-java.security.auth.login.config=${file("jaas.conf")}
-`;
-    server = new ServerProcess({ kind: "zoetrope", id: 1, clientPort, directory: file("server"), zooCfg });
-    mkdirSync(file("data"));
-    server.start();
-    await server.serves();
+    securePort = (await freePorts(1))[0]!;
+    const settings = [
+      "tickTime=2000",
+      `secureClientPort=${securePort}`,
+      "secureClientPortAddress=127.0.0.1",
+      "client.portUnification=true",
+      `ssl.keyStore.location=${file("tls.pem")}`,
+      `ssl.trustStore.location=${authority.certificate}`,
+      "ssl.crl=true",
+      `zoetrope.ssl.crl.location=${crl}`,
+      `java.security.auth.login.config=${file("jaas.conf")}`,
+    ];
+    server = (await startEnsemble({ servers: 1, settings, parentDir: directory })).server(1);
   }, 60_000);
 
   afterAll(async () => {

@@ -1,9 +1,8 @@
-import { spawnSync } from "node:child_process";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cluster } from "../../systems/system.ts";
-import { zoetrope } from "../../systems/zoetrope.ts";
+import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
+import { ensureBuilt } from "../../../linearizability/cluster/launch.ts";
+import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
 import { Histogram } from "../histogram.ts";
 import type { WorkKind } from "../load-requests.ts";
 import type { Moment, Stage } from "./job.ts";
@@ -14,7 +13,7 @@ import { distinctWatches, fanOut } from "./watching.ts";
 const CHECKOUT = fileURLToPath(new URL("../../..", import.meta.url));
 
 /** A short run of every kind of load against a real server, so that the bench does not break unnoticed. */
-let cluster: Cluster;
+let ensemble: Ensemble;
 const moments: Moment[] = [];
 const stage: Stage = {
   moment: async (moment) => void moments.push(moment),
@@ -24,17 +23,16 @@ const stage: Stage = {
 };
 
 beforeAll(async () => {
-  const { status, stderr } = spawnSync(process.execPath, [join(CHECKOUT, "bin", "build.js")], { encoding: "utf8" });
-  if (status !== 0) throw new Error(stderr);
-  cluster = await Cluster.start(zoetrope(CHECKOUT, { probe: false }), { servers: 1 });
+  ensureBuilt();
+  ensemble = await startSystem(zoetrope(CHECKOUT, { probe: false }), { servers: 1 });
 });
 
-afterAll(() => cluster.stop());
+afterAll(() => stopSystem(ensemble));
 
 const KINDS: readonly WorkKind[] = ["mix", "exists", "children", "ephemerals", "sequential", "multi", "sync-read"];
 
 test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
-  const { ports, pids } = cluster;
+  const { ports, pids } = ensemble;
   const work = { kind, readPercent: 50, valueBytes: 100, nodes: 50 };
   await prepare({ kind: "prepare", ports, work }, stage);
   // On a busy machine, a shorter window might end without an answer: a list of 10,000 children has 100 KB, and a write
@@ -48,7 +46,7 @@ test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
 });
 
 test("a load with a fixed rate sends the requested number of requests and reports overload", async () => {
-  const { ports, pids } = cluster;
+  const { ports, pids } = ensemble;
   const work = { kind: "mix", readPercent: 90, valueBytes: 100, nodes: 50 } as const;
   const shape = { sessions: 5, outstanding: 1, ratePerSecond: 500, warmUpMs: 100, windowMs: 1000 };
   const outcome = await load({ kind: "load", ports, pids, work, ...shape }, stage);
@@ -58,19 +56,19 @@ test("a load with a fixed rate sends the requested number of requests and report
 });
 
 test("every watcher of a znode is notified of each write", async () => {
-  const outcome = await fanOut({ kind: "fan-out", ports: cluster.ports, watchers: 40, rounds: 3 }, stage);
+  const outcome = await fanOut({ kind: "fan-out", ports: ensemble.ports, watchers: 40, rounds: 3 }, stage);
   expect(Histogram.from(outcome.latency).count).toBe(120);
 });
 
 test("the watcher of each znode is notified", async () => {
-  const mission = { kind: "distinct-watches", ports: cluster.ports, sessions: 7, watches: 300 } as const;
+  const mission = { kind: "distinct-watches", ports: ensemble.ports, sessions: 7, watches: 300 } as const;
   const outcome = await distinctWatches(mission, stage);
   expect(outcome.fired).toBe(300);
 });
 
 test("sessions are opened, kept and closed, and each step is reported", async () => {
   moments.length = 0;
-  const mission = { kind: "sessions", ports: cluster.ports, count: 60, atOnce: 20, holdMs: 50 } as const;
+  const mission = { kind: "sessions", ports: ensemble.ports, count: 60, atOnce: 20, holdMs: 50 } as const;
   const outcome = await manySessions(mission, stage);
   expect(Histogram.from(outcome.latency).count).toBe(60);
   expect(moments).toEqual(["opens", "closes"]);

@@ -1,8 +1,9 @@
 /** Observes, delays or fails system calls of a process with strace, if it is installed and permitted. */
-import { spawnSync } from "node:child_process";
+
 import { existsSync, readFileSync } from "node:fs";
-import { execa } from "execa";
-import type { Launch, Member } from "../member.ts";
+import { execa, execaSync } from "execa";
+import type { Launch } from "../launch.ts";
+import type { ServerProcess } from "../server-process.ts";
 import { until } from "../until.ts";
 
 let missing: string | null | undefined;
@@ -15,9 +16,9 @@ export function straceLacks(): string | null {
 
 function probe(): string | null {
   const inject = ["-f", "-qq", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO", "-o", "/dev/null"];
-  const { error, status } = spawnSync("strace", [...inject, "true"], { stdio: "ignore", timeout: 10_000 });
-  if (error !== undefined) return "strace is not installed";
-  return status === 0 ? null : "strace may not attach to processes here";
+  const { code, exitCode } = execaSync("strace", [...inject, "true"], { reject: false, timeout: 10_000 });
+  if (code === "ENOENT") return "strace is not installed";
+  return exitCode === 0 ? null : "strace may not attach to processes here";
 }
 
 export interface Injection {
@@ -32,7 +33,7 @@ const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
 const NOTED_WRITE_US = 4000;
 
 /** Attaches to a running server and affects all its file writes and syncs until `lift`. */
-export async function injectIntoSyncs(member: Member, what: string): Promise<Injection> {
+export async function injectIntoSyncs(member: ServerProcess, what: string): Promise<Injection> {
   const trace = ["-e", `trace=${DURABLE_CALLS}`, "-e", `inject=${DURABLE_CALLS}:${what}`];
   const options = ["-f", "-o", "/dev/null", ...trace];
   const tracer = execa("strace", [...options, "-p", String(member.pid)], {
@@ -75,7 +76,7 @@ export function noteWrites(launch: Launch, notes: string): Launch {
  * Kills a traced server and waits until its tracer has written everything: a missing sync would make durable writes
  * look lost.
  */
-export async function killTraced(member: Member): Promise<void> {
+export async function killTraced(member: ServerProcess): Promise<void> {
   const tracer = member.running ? tracerOf(member.pid) : 0;
   await member.kill();
   if (tracer > 0)

@@ -4,21 +4,12 @@
  */
 
 import { Random } from "../../../src/testing/random.ts";
-import { freePorts } from "../ports.ts";
+import { freePorts, type ServerPorts, serverPorts } from "../ports.ts";
 import { Link, type LinkKind } from "./link.ts";
 import type { Wire } from "./wire.ts";
 
 /** Represents clients as the start of a link. */
 export const CLIENTS = 0;
-
-export interface ServerPorts {
-  readonly id: number;
-  readonly client: number;
-  readonly quorum: number;
-  readonly election: number;
-  /** Of the AdminServer. */
-  readonly admin: number;
-}
 
 export type PeerPort = "quorum" | "election";
 export const PEER_PORTS: readonly PeerPort[] = ["quorum", "election"];
@@ -57,18 +48,8 @@ export class Network {
   }
 
   /** Reserves free ports and listens on those of the links. */
-  static async open(ids: readonly number[], seed: number): Promise<Network> {
-    const ports = await freePorts(ids.length * 4);
-    const servers = ids.map((id, index) => {
-      const [client, quorum, election, admin] = ports.slice(index * 4, index * 4 + 4) as [
-        number,
-        number,
-        number,
-        number,
-      ];
-      return { id, client, quorum, election, admin };
-    });
-    const network = new Network(servers, seed);
+  static async open(servers: number, seed: number): Promise<Network> {
+    const network = new Network(await serverPorts(servers), seed);
     await network.#openPeerLinks();
     return network;
   }

@@ -3,11 +3,12 @@
  * server that was killed is restarted after some seconds, so that the others can be seen to continue. A server that
  * exits by itself has reported the reason and is not restarted, since the same would happen again.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
+import { execa, type Subprocess } from "execa";
 import { makeDirectory } from "../../host/config/load-config.ts";
 import { lockDirectories } from "../../host/disk/directory-lock.ts";
 import { StartError } from "../../host/start-error.ts";
@@ -32,7 +33,7 @@ const STOP_PATIENCE_MS = 10_000;
 
 interface RunningMember {
   readonly plan: MemberPlan;
-  readonly child: ChildProcess;
+  readonly child: Pick<Subprocess, "pid" | "kill">;
   running: boolean;
 }
 
@@ -85,15 +86,21 @@ class Ensemble {
     // Servers are started through the launcher, which sets memory limits; this process's own limits do not apply to
     // them.
     const launcher = process.argv[1] as string;
-    const child = spawn(process.execPath, [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")], {
+    const child = execa(process.execPath, [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")], {
       // Through the IPC channel, a server notices when this process ends for any reason.
-      stdio: ["ignore", "pipe", "pipe", "ipc"],
-      env: { ...process.env, ZOETROPE_SKIP_BUILD: "1" },
+      ipc: true,
+      cleanup: false,
+      // `#stop` has its own time limit, and reports it.
+      forceKillAfterDelay: false,
+      stdin: "ignore",
+      buffer: false,
+      reject: false,
+      env: { ZOETROPE_SKIP_BUILD: "1" },
     });
     const member: RunningMember = { plan, child, running: true };
-    for (const stream of [child.stdout!, child.stderr!])
+    for (const stream of [child.stdout, child.stderr])
       createInterface({ input: stream }).on("line", (line) => process.stdout.write(`[${plan.id}] ${line}\n`));
-    child.on("close", (code, signal) => this.#memberEnded(member, { code, signal }));
+    void child.then(({ exitCode: code = null, signal = null }) => this.#memberEnded(member, { code, signal }));
     return member;
   }
 

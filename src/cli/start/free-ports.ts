@@ -91,7 +91,7 @@ function outgoingPorts(): { first: number; last: number } {
 }
 
 /** Tries to listen on a port; returns the error code, or null. */
-function portProblem(port: number): Promise<string | null> {
+export function portProblem(port: number): Promise<string | null> {
   return new Promise((resolve) => {
     const probe = createServer();
     probe.once("error", (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));

@@ -129,6 +129,7 @@ function open(file: string, directory: string): number | null {
 }
 
 function flock(fd: number): "locked" | "busy" | "unsupported" {
+  // Not execa: every server would load its hundred modules for this one call.
   const { status } = spawnSync("flock", ["-n", "3"], { stdio: ["ignore", "ignore", "ignore", fd] });
   return status === 0 ? "locked" : status === 1 ? "busy" : "unsupported";
 }

@@ -1,7 +1,7 @@
-import { execSync } from "node:child_process";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { execaSync } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { prepareDirectories } from "../config/load-config.ts";
 import { claimDirectories } from "./directory-marks.ts";
@@ -11,7 +11,7 @@ import { diskDirs } from "./disk.ts";
 async function used() {
   const root = mkdtempSync(join(tmpdir(), "zoetrope-marks-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const shell = (command: string) => execSync(command, { cwd: root });
+  const shell = (command: string) => execaSync(command, { shell: true, cwd: root });
   /** @returns the warnings, or the refusal */
   const start = async (data: string, log: string): Promise<string> => {
     const [dataDir, dataLogDir] = [join(root, data), join(root, log)];

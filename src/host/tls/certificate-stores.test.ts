@@ -1,8 +1,8 @@
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createSecureContext, getCiphers } from "node:tls";
+import { execaSync } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import { javaCompiler } from "../../../linearizability/cluster/installed.ts";
@@ -33,7 +33,7 @@ test.skipIf(!openssl)(
     const authority = new Authority(directory);
     const pem = authority.issue("server", "/CN=server");
     const store = (name: string, ...args: readonly string[]) =>
-      spawnSync("openssl", ["pkcs12", "-export", "-out", file(name), "-passout", "pass:secret", ...args]);
+      execaSync("openssl", ["pkcs12", "-export", "-out", file(name), "-passout", "pass:secret", ...args]);
     store("key.p12", "-in", pem);
     store("trust.p12", "-nokeys", "-in", authority.certificate);
     writeFileSync(file("old.jks"), Buffer.from("feedfeed00000002", "hex"));
@@ -98,7 +98,7 @@ test.skipIf(!openssl || !javaCompiler)(
     const [own, trusted] = [new Authority(directory, "own"), new Authority(directory, "trusted")];
     own.issue("server", "/CN=server");
     const store = own.keyStore("server");
-    spawnSync("keytool", [
+    execaSync("keytool", [
       "-importcert",
       "-noprompt",
       "-file",

@@ -1,0 +1,47 @@
+/** Asks the probe in a server (server-probe.ts). */
+import { once } from "node:events";
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { ProbeAnswer, ProbeRequest, Stalls } from "./server-probe.ts";
+
+const TIMEOUT_MS = 20_000;
+
+/** The bench opens an IPC channel only to servers with the probe. */
+export function isProbed({ servers }: Ensemble): boolean {
+  return servers.every(({ child }) => child.connected);
+}
+
+export function watchStalls(ensemble: Ensemble): void {
+  if (isProbed(ensemble)) for (const { child } of ensemble.servers) child.send("watch" satisfies ProbeRequest);
+}
+
+/** The longest stall of any server since `watchStalls`; null without a probe. */
+export async function stallsOf(ensemble: Ensemble): Promise<Stalls | null> {
+  if (!isProbed(ensemble)) return null;
+  const all = await Promise.all(ensemble.servers.map((server) => ask<Stalls>(server, "stalls")));
+  return {
+    p999Ms: Math.max(...all.map(({ p999Ms }) => p999Ms)),
+    longestMs: Math.max(...all.map(({ longestMs }) => longestMs)),
+  };
+}
+
+/** Size of live heap and buffers after a full garbage collection. */
+export async function liveMemory(server: ServerProcess): Promise<number> {
+  return (await ask<{ liveBytes: number }>(server, "live-memory")).liveBytes;
+}
+
+/** Sum over the servers; null if the system does not count them. */
+export async function chartStepsOf(ensemble: Ensemble): Promise<number | null> {
+  if (!isProbed(ensemble)) return null;
+  const answers = await Promise.all(ensemble.servers.map((server) => server.ask("mntr").catch(() => "")));
+  const steps = answers.reduce((sum, answer) => sum + Number(/^zk_chart_steps\s+([\d.]+)$/m.exec(answer)?.[1]), 0);
+  return Number.isNaN(steps) ? null : steps;
+}
+
+async function ask<T extends ProbeAnswer>({ child }: ServerProcess, request: ProbeRequest): Promise<T> {
+  child.send(request);
+  const [answer] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((cause: unknown) => {
+    throw new Error("The probe in a server does not answer", { cause });
+  });
+  return answer as T;
+}

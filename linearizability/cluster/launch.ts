@@ -1,0 +1,97 @@
+/** The commands that start Zoetrope and Apache ZooKeeper. */
+import { existsSync, readFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { execa, execaSync } from "execa";
+import { apacheClassPath, apacheTlsClassPath } from "./installed.ts";
+import { Conversation } from "./interactive-program.ts";
+
+export type ServerKind = "zoetrope" | "apache";
+
+export interface Launch {
+  readonly command: string;
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Opens an IPC channel. A Zoetrope server with one ends when this process does, even by SIGKILL. */
+  readonly ipc?: boolean;
+}
+
+export type Launcher = (configFile: string) => Launch;
+
+/** The build that contains this file, or the checkout's build when run from the sources. */
+export const OWN_BUILD = fileURLToPath(
+  new URL(import.meta.url.endsWith(".ts") ? "../../build" : "../..", import.meta.url),
+);
+const EXECUTABLE = join(OWN_BUILD, "../bin/zoetrope");
+
+let built = false;
+
+/** Builds the sources if they have changed, once per process. */
+export function ensureBuilt(): void {
+  if (!built) execaSync(process.execPath, [join(OWN_BUILD, "../bin/build.js")]);
+  built = true;
+}
+
+/** The entry point in a directory of compiled sources. */
+export function entryOf(build: string): string {
+  return join(build, "src", "cli", "main.js");
+}
+
+export function isBuild(directory: string): boolean {
+  return existsSync(entryOf(directory));
+}
+
+interface ZoetropeOptions extends Pick<Launch, "env" | "ipc"> {
+  /** bin/zoetrope of a built checkout, or the entry point of a build; default: this checkout, built if necessary. */
+  readonly main?: string;
+  readonly nodeArgs?: readonly string[];
+}
+
+export function zoetropeLauncher({ main, nodeArgs = [], env, ipc = false }: ZoetropeOptions = {}): Launcher {
+  // bin/zoetrope is executed as users do it, and must find this process's version of Node.
+  const PATH = `${dirname(process.execPath)}${delimiter}${process.env["PATH"]}`;
+  const file = main ?? EXECUTABLE;
+  const [command, ...args] =
+    file.endsWith(".js") || nodeArgs.length > 0 ? [process.execPath, ...nodeArgs, file] : [file];
+  return (configFile) => {
+    if (main === undefined) ensureBuilt();
+    return { command, args: [...args, "server", configFile], env: { ZOETROPE_SKIP_BUILD: "1", PATH, ...env }, ipc };
+  };
+}
+
+/** The default options make the JVM small and quick to start. */
+export function apacheLauncher(
+  jvmArgs = ["-Xmx256m", "-XX:TieredStopAtLevel=1"],
+  classPath = apacheTlsClassPath ?? apacheClassPath,
+): Launcher {
+  return (configFile) => {
+    if (classPath === null) throw new Error("Apache ZooKeeper is not installed");
+    // Apache ZooKeeper reads this setting only from a system property.
+    const readOnly = /^readonlymode\.enabled=true$/m.test(readFileSync(configFile, "utf8"));
+    const properties = ["-Dzookeeper.jmx.log4j.disable=true", `-Dreadonlymode.enabled=${readOnly}`];
+    const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+    return { command: "java", args: [...jvmArgs, ...properties, "-cp", classPath, main, configFile] };
+  };
+}
+
+export interface CommandResult {
+  readonly exitCode: number | undefined;
+  /** Standard output and error, interleaved. */
+  readonly output: string;
+}
+
+/** Runs a command of bin/zoetrope to its end. */
+export async function zoetrope(...args: readonly string[]): Promise<CommandResult> {
+  const { exitCode, all } = await execa(EXECUTABLE, args, {
+    all: true,
+    reject: false,
+    timeout: 60_000,
+    stdin: "ignore",
+  });
+  return { exitCode, output: all };
+}
+
+/** Starts a command that runs until it is stopped. */
+export function zoetropeConversation(...args: readonly string[]): Conversation {
+  return new Conversation(EXECUTABLE, args, { timeoutMs: 30_000 });
+}
