@@ -11,7 +11,7 @@ const ROOT = dirname(__dirname);
 const BUILD = join(ROOT, "build");
 const STAMP = join(BUILD, ".complete");
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
-const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
+const COMPILER = join(ROOT, "node_modules", "@typescript", "native", "bin", "tsc");
 const PAGES = join(BUILD, "scripts", "web", "main.js");
 const COMPILED = require("../tsconfig.build.json").include;
 /** The pages contain the diagrams. */

@@ -12,6 +12,8 @@ const TEST = "npx vitest run --maxWorkers=1";
 const CHECKS: Readonly<Record<string, string>> = {
   types: "npx tsc -p . && npx tsc -p src",
   lint: "npx biome check --error-on-warnings",
+  imports: "npx depcruise .",
+  unused: "npx knip",
   models: "node build/model-tests/suite/main.js",
   mutants: "node build/model-tests/suite/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",

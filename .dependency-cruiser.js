@@ -1,0 +1,115 @@
+/** Which folders ("layers") may import which others, and which packages. Imports of types count; tests are exempt. */
+
+/** Modules without I/O, allowed in every layer. */
+const WITHOUT_IO = ["buffer", "zlib"];
+
+/** The server without its I/O, and each layer's packages. A layer may import those above it in this list. */
+const SERVER_PACKAGES = {
+  spec: ["xstate"],
+  "src/common/io": [],
+  "src/common": ["xstate"],
+  "src/common/protocol": [],
+  "src/server/tree/store": [],
+  "src/server/tree": [],
+  "src/server/persistence": ["hysnappy"],
+  "src/server/sessions": [],
+  "src/server/config/ensemble": [],
+  "src/server/config": [],
+  "src/server/auth": [],
+  "src/server/requests": [],
+  "src/server/replication": [],
+  "src/server/admin": [],
+  "src/server": [],
+};
+const SERVER = Object.keys(SERVER_PACKAGES);
+const before = (layer) => SERVER.slice(0, SERVER.indexOf(layer));
+const COMMON = before("src/server/tree/store");
+const DATA_FILES = [...COMMON, "src/server/tree", "src/server/persistence"];
+const TESTING = [...SERVER, "src/client", "src/testing"];
+/** What all development tools use. */
+const TOOLING = ["src/testing/support", "src/testing/random.ts", "src/cli/command-line.ts", "src/cli/table.ts"];
+
+/**
+ * A file belongs to the layer with the longest matching path; "src/" stands for all layers in it. A layer without
+ * `packages` may use any.
+ */
+const LAYERS = {
+  ...Object.fromEntries(SERVER.map((name) => [name, { imports: before(name), packages: SERVER_PACKAGES[name] }])),
+  "src/common/incidents": { imports: [], packages: [] },
+  "src/host": { imports: SERVER },
+  "src/client": { imports: [...COMMON, "src/client/system"], packages: ["xstate", "diagnostics_channel"] },
+  // The client's sockets, clocks and logins, so that it does not depend on the host.
+  "src/client/system": { imports: ["src/common/protocol", "src/client"] },
+  "src/client/compat": { imports: ["spec", "src/client"], packages: ["events"] },
+  "src/testing": { imports: [...TESTING, "src/testing/system"], packages: ["crypto", "pure-rand"] },
+  // Real ports and turns of the event loop, for clients of other libraries.
+  "src/testing/system": { imports: ["src/testing"] },
+  "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },
+  "src/web": { imports: [...COMMON, "src/common/incidents", "src/client", "src/testing"] },
+  "src/cli/backup": { imports: [...DATA_FILES, "src/server/tree/store", "src/client"], packages: [] },
+  "src/cli": {
+    imports: [
+      ...DATA_FILES,
+      "src/common/incidents",
+      "src/server/config",
+      "src/host",
+      "src/client",
+      "src/testing",
+      "src/cli/",
+    ],
+  },
+  "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup"] },
+  // Runs servers as processes, and reads their files with the production code for these formats.
+  linearizability: { imports: [...DATA_FILES, ...TOOLING, "src/client", "model-tests"] },
+  bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
+  test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
+  scripts: { imports: ["spec", "src/", "model-tests", "linearizability", "bench", "test"] },
+};
+LAYERS["src/cli/backup/commands"] = LAYERS["src/cli"];
+
+/** A regular expression for the files of a layer, or for any other path that begins with `name`. */
+function filesOf(name) {
+  if (!(name in LAYERS)) return `^${name}`;
+  const inner = Object.keys(LAYERS).filter((other) => other.startsWith(`${name}/`));
+  return `^${inner.map((other) => `(?!${other}/)`).join("")}${name}/`;
+}
+
+const SCHEMA = "\\.schema\\.ts$";
+const EFFECT = "node_modules/effect/";
+const forbid = (name, from, to) => ({ name, severity: "error", from, to });
+
+function rulesOf([name, { imports, packages }]) {
+  const from = { path: filesOf(name) };
+  const layers = forbid(`layer ${name}`, from, {
+    dependencyTypes: ["local"],
+    pathNot: [name, ...imports].map(filesOf),
+  });
+  if (packages === undefined) return [layers];
+  const allowed = [...WITHOUT_IO, ...packages].map((it) => `(^|node_modules/)${it}(/|$)`);
+  return [
+    layers,
+    forbid(`packages of ${name}`, from, { dependencyTypesNot: ["local"], pathNot: [...allowed, EFFECT] }),
+    forbid("effect only in schemas", { ...from, pathNot: SCHEMA }, { path: EFFECT }),
+  ];
+}
+
+export default {
+  forbidden: [
+    ...Object.entries(LAYERS).flatMap(rulesOf),
+    forbid("no cycles", {}, { circular: true }),
+    forbid("every file has a layer", { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) }, {}),
+    forbid(
+      "servers load no schema",
+      { pathNot: SCHEMA },
+      { path: `^src/.*${SCHEMA}`, dependencyTypesNot: ["type-only"] },
+    ),
+  ],
+  options: {
+    exclude: ["\\.test\\.ts$", "^(build|coverage|data|docs|runs)/"],
+    doNotFollow: "node_modules",
+    parser: "tsc",
+    tsPreCompilationDeps: true,
+    skipAnalysisNotInRules: true,
+    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "node", "default"] },
+  },
+};

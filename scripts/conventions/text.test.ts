@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import { readRepository, violations } from "./text.ts";
+
+test("the repository follows the rules for its text", () => {
+  const files = readRepository();
+  expect(files.size).toBeGreaterThan(50);
+  expect(violations(files)).toEqual([]);
+});
+
+const OTHERS = { "package.json": '{ "scripts": { "test": "", "tool": "" } }', "src/host/disk.ts": "" };
+const found = (file: string, text: string) => violations(new Map(Object.entries({ ...OTHERS, [file]: `\n${text}` })));
+
+test.each([
+  ["a.md", "See /home/someone/notes.", "/home/someone: an absolute path of some machine"],
+  ["a.ts", "// TODO: later", "TODO: finish it or file an issue"],
+  ["a.test.ts", 'test.todo("x");', "test.todo: finish it or file an issue"],
+  ["a.md", "`npm run dance`", "dance: no such npm script"],
+  ["a.md", "npm start.", "start: no such npm script"],
+  ["a.ts", '"npm run tool -- dance"', "dance: no such tool"],
+  ["a.md", "In `src/storage`.", "src/storage: no such file"],
+  ["a.md", "node build/src/disk.js", "build/src/disk.js: no such file"],
+  ["a.ts", "f(); // See net.ts.", "net.ts: no such file"],
+  ["a.ts", " * See net/disk.ts.", "net/disk.ts: no such file"],
+  ["docs/a.md", "[the host](src/host)", "src/host: no such file"],
+])("in %s, %s is reported", (file, text, problem) => {
+  expect(found(file, text)).toEqual([`${file}:2 ${problem}`]);
+});
+
+test.each([
+  ["a.md", "ls ./home/x and https://host/work/x.md"],
+  ["a.md", "`npm test`, `npm run tool -- fuzz`"],
+  ["docs/a.md", "[disk.ts](../src/host/disk.ts), src/host, build/src/host/disk.js, `*.test.ts`"],
+  ["a.ts", 'write("src/example.ts");'],
+])("in %s, %s is allowed", (file, text) => {
+  expect(found(file, text)).toEqual([]);
+});
