@@ -40,12 +40,14 @@ const LAYERS = {
   "src/client": { imports: [...COMMON, "src/client/system"], packages: ["xstate", "diagnostics_channel"] },
   // The client's sockets, clocks and logins, so that it does not depend on the host.
   "src/client/system": { imports: ["src/common/protocol", "src/client"] },
+  // The commands of zkCli, for the terminal and the pages. `reconfig -file` reads a file.
+  "src/client/shell": { imports: [...COMMON, "src/client"], packages: ["fs"] },
   "src/client/compat": { imports: ["spec", "src/client"], packages: ["events"] },
   "src/testing": { imports: [...TESTING, "src/testing/system"], packages: ["crypto", "pure-rand"] },
   // Real ports and turns of the event loop, for clients of other libraries.
   "src/testing/system": { imports: ["src/testing"] },
   "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },
-  "src/web": { imports: [...COMMON, "src/common/incidents", "src/client", "src/testing"] },
+  "src/web": { imports: [...COMMON, "src/common/incidents", "src/client", "src/client/shell", "src/testing"] },
   "src/cli/backup": { imports: [...DATA_FILES, "src/server/tree/store", "src/client"], packages: [] },
   "src/cli": {
     imports: [
@@ -54,13 +56,14 @@ const LAYERS = {
       "src/server/config",
       "src/host",
       "src/client",
+      "src/client/shell",
       "src/testing",
       "src/cli/",
     ],
   },
   "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup"] },
   // Runs servers as processes, and reads their files with the production code for these formats.
-  linearizability: { imports: [...DATA_FILES, ...TOOLING, "src/client", "model-tests"] },
+  linearizability: { imports: [...DATA_FILES, ...TOOLING, "src/client", "src/client/system", "model-tests"] },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability", "bench", "test"] },

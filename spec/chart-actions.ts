@@ -12,7 +12,7 @@ export type ChartActions<TEffect> = {
   effect: (args: unknown, params: TEffect | readonly TEffect[]) => void;
   /**
    * The event is allowed in this state and handled by a core, without the interpreter (for the rules see
-   * runtime/hot-table.ts).
+   * hot-table.ts).
    */
   hot: (args: unknown, params: HotParams) => void;
 };
@@ -27,7 +27,7 @@ export interface HotParams {
 export type HandlerName = `${string}.${string}`;
 
 /**
- * Every `[event type, handler name]` that a chart's configuration marks as hot, at any depth. `runtime/hot-handlers.ts`
+ * Every `[event type, handler name]` that a chart's configuration marks as hot, at any depth. `hot-handlers.ts`
  * requires one function for each name, so a name without a function, or a function that no chart names, does not
  * compile.
  */

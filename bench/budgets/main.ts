@@ -1,5 +1,5 @@
 /**
- * `npm run check:budgets`: clients and peers with expensive requests, next to a well-behaved client. Is anybody
+ * `npm run tool -- budgets`: clients and peers with expensive requests, next to a well-behaved client. Is anybody
  * affected by another's requests?
  */
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:clients`: compares the TypeScript client with others, each in its own process, in alternating runs.
+ * `npm run tool -- bench-clients`: compares the TypeScript client with others, each in its own process, in alternating runs.
  */
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

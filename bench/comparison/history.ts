@@ -1,4 +1,4 @@
-/** `npm run bench:history`: how costs have changed over the comparisons made on this machine, one line per figure. */
+/** `npm run tool -- bench-history`: how costs have changed over the comparisons made on this machine, one line per figure. */
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { formatTable } from "../../src/cli/table.ts";

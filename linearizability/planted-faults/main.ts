@@ -1,5 +1,5 @@
 /**
- * `npm run check:planted-faults`: injects one fault after the other into a copy of the build, and checks that each is
+ * `npm run tool -- planted-faults`: injects one fault after the other into a copy of the build, and checks that each is
  * reported.
  */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

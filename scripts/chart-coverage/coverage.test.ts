@@ -7,7 +7,8 @@ import type { CoverageData } from "../diagrams/coverage.ts";
 import { UNFIRED } from "./uncovered-transitions.ts";
 
 const FILE = join(import.meta.dirname, "../../docs/charts/coverage.json");
-const REMEDY = "docs/charts/coverage.json is stale: run `npm run coverage:charts && npm run diagrams` and commit both";
+const REMEDY =
+  "docs/charts/coverage.json is stale: run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
 const data = JSON.parse(readFileSync(FILE, "utf8")) as CoverageData;
 
 test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {

@@ -1,4 +1,4 @@
-/** `npm run coverage:charts`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
+/** `npm run tool -- chart-coverage`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";

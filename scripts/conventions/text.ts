@@ -67,12 +67,12 @@ function rulesFor(files: Files): Rule[] {
       unless: (name) => name in scripts,
     },
     { pattern: /(?<=\bnpm run tool -- )[a-z][\w-]*/g, problem: "no such tool", unless: (name) => TOOLS.has(name) },
-    // A path from the root, to a source or to its compiled form.
+    // A path from the root, to a source or to its compiled form; not a glob.
     {
       ...missingFile,
       pattern:
-        /(?<![\w./-])(build\/)?(spec|src|model-tests|linearizability|bench|test|scripts|docs|deploy|bin)\/[\w./-]*\w/g,
-      unless: (path) => exists(path.replace(/^build\/(.*?)(\.js)?$/, "$1")),
+        /(?<![\w./-])(build\/)?(spec|src|model-tests|linearizability|bench|test|scripts|docs|deploy|bin)\/[\w./-]*\w(?![\w./-]*[*{])/g,
+      unless: (path) => exists(path.replace(/^build\/|\.js$/g, "")),
     },
     // The name of a file, alone or with some of its folders.
     {

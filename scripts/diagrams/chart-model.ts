@@ -33,7 +33,7 @@ export interface DrawnState {
 export interface Told {
   /** Key of the transition in coverage data: "path EVENT#index". */
   readonly key: string;
-  /** Where two states share a figure (alike.ts): the key of the same transition of the other state. */
+  /** Where two states share a figure (similar-states.ts): the key of the same transition of the other state. */
   readonly twin?: string;
   /** The one of the two states that has the transition, if the other does not. */
   readonly only?: string;

@@ -1,5 +1,5 @@
 /**
- * Marks for transitions that checks have or have not taken (`npm run coverage:charts`). Without the data file, diagrams
+ * Marks for transitions that checks have or have not taken (`npm run tool -- chart-coverage`). Without the data file, diagrams
  * have no marks. Keys are "path EVENT#index", as in chart-model.ts.
  */
 

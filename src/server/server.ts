@@ -42,7 +42,7 @@ export interface ServerOptions {
   readonly membershipChanged?: (list: string) => void;
   /** Default: the list in the configuration was never edited. */
   readonly listHistory?: ListHistory;
-  /** Called with the lines of the trace (runtime/tracer.ts), complete and in order. */
+  /** Called with the lines of the trace (tracer.ts), complete and in order. */
   readonly traced?: (line: string) => void;
 }
 

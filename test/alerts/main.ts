@@ -1,5 +1,5 @@
 /**
- * `npm run check:alerts`: causes every situation for which deploy/prometheus/alerts.yml has an alert, with three
+ * `npm run tool -- alerts`: causes every situation for which deploy/prometheus/alerts.yml has an alert, with three
  * servers and a real Prometheus. Takes about a minute. Needs Debian's packages prometheus and strace.
  */
 

@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz`: hostile but mostly valid requests to an in-memory server, with a well-behaved client as the witness.
+ * `npm run tool -- fuzz`: hostile but mostly valid requests to an in-memory server, with a well-behaved client as the witness.
  */
 import { commandLine, integer, positive, runTool } from "../../src/cli/command-line.ts";
 import { fuzz } from "./fuzz-run.ts";
@@ -27,7 +27,9 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
     if (outcome.longestTurnMs > longestTurnMs) [longestTurnMs, slowestSeed] = [outcome.longestTurnMs, seed];
     if (outcome.problem !== null) {
       failed++;
-      process.stdout.write(`seed ${seed}: ${outcome.problem}\n  npm run fuzz -- --seed ${seed} --steps ${steps}\n`);
+      process.stdout.write(
+        `seed ${seed}: ${outcome.problem}\n  npm run tool -- fuzz --seed ${seed} --steps ${steps}\n`,
+      );
     }
     seed++;
   } while (onlySeed === undefined && performance.now() < endMs);

@@ -4,7 +4,7 @@
  * caused it, its position is known; if none can, the value is a phantom. Zxids without a trace belong to session txns
  * or to writes that left none.
  *
- * Nothing is guessed: what cannot be known is marked as uncertain (fog.ts).
+ * Nothing is guessed: what cannot be known is marked as uncertain (uncertain-state.ts).
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";

@@ -1,5 +1,5 @@
 /**
- * Replays operations on uncertain znodes (fog.ts): the tree is changed to match the clients' answers, so that the rest
+ * Replays operations on uncertain znodes (uncertain-state.ts): the tree is changed to match the clients' answers, so that the rest
  * of it remains exact. A read of an uncertain znode is only required not to return a value older than the last write
  * that certainly took effect.
  */

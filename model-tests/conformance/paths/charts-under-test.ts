@@ -37,7 +37,7 @@ export interface Setting {
   readonly seeds?: readonly (readonly EventObject[])[];
   /** The part of the chart's context that decides about guards, if state and last transition are not sufficient. */
   readonly memory?: (snapshot: AnyMachineSnapshot) => string;
-  /** Whether other settings take almost the same pairs: then only `npm run check:paths` tries all pairs in this one. */
+  /** Whether other settings take almost the same pairs: then only `npm run tool -- paths` tries all pairs in this one. */
   readonly similar?: boolean;
   rig(): Rig;
 }

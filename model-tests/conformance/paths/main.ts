@@ -1,5 +1,5 @@
 /**
- * `npm run check:paths`: replays the generated paths on real objects, and reports the pairs of transitions that they
+ * `npm run tool -- paths`: replays the generated paths on real objects, and reports the pairs of transitions that they
  * take.
  */
 import { writeFileSync } from "node:fs";

@@ -4,7 +4,7 @@ import { cover, type Repetitions } from "./cover.ts";
 
 const LEAST_PATHS = 2000;
 const LEAST_PAIRS_IF_SINGLE = 10;
-/** `npm run check:paths` repeats pairs more often, and tries all of them in similar settings too. */
+/** `npm run tool -- paths` repeats pairs more often, and tries all of them in similar settings too. */
 const REPETITIONS: Repetitions = { afterTaken: 1, beforeTaken: 3 };
 /** The tests take at most twelve seconds of CPU time, but the machine may be busy. */
 const PATIENCE_MS = 240_000;

@@ -1,4 +1,4 @@
-/** `npm run check:replay`: executes a counterexample step by step on real servers. */
+/** `npm run tool -- replay`: executes a counterexample step by step on real servers. */
 import { readFileSync } from "node:fs";
 import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
 import { ReplayError } from "./replay-error.ts";

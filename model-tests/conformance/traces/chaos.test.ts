@@ -6,7 +6,7 @@ import { TraceLine } from "./format.schema.ts";
 import { TraceRecorder } from "./recorder.ts";
 
 // Crashes, torn writes, partitions, pauses, observers, and snapshots to learners that are far behind. For a longer run,
-// use `npm run coverage:charts`.
+// use `npm run tool -- chart-coverage`.
 test.each([2, 13, 23])("the traces of simulated chaos are accepted: seed %i", { timeout: 60_000 }, async (seed) => {
   const recorder = new TraceRecorder();
   await chaos({ seed, faultMs: 6000, traced: recorder.traced });

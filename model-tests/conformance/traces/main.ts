@@ -1,4 +1,4 @@
-/** `npm run check:traces -- FILE…`: replays the traces of one ensemble, one file per server, through the charts. */
+/** `npm run tool -- traces FILE…`: replays the traces of one ensemble, one file per server, through the charts. */
 import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../../src/cli/command-line.ts";

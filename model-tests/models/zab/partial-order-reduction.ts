@@ -15,7 +15,7 @@
  * - an ack that changes nothing, because its txn is committed or was already acknowledged;
  * - the end of a connection on which nothing more will arrive and whose acks count only for committed txns.
  *
- * `quiet-takes.test.ts` visits every state of small ensembles and shows for each step that the reduced search has the
+ * `partial-order-reduction.test.ts` visits every state of small ensembles and shows for each step that the reduced search has the
  * same step.
  */
 

@@ -201,7 +201,7 @@ export class ZabWorld {
   }
 
   /**
-   * Executes all steps whose timing makes no difference (see quiet-takes.ts), which avoids trying them in every order.
+   * Executes all steps whose timing makes no difference (see partial-order-reduction.ts), which avoids trying them in every order.
    */
   takeQuietly(words: Words, quiet: QuietTakes): void {
     const { servers } = this.#at;

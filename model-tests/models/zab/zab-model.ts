@@ -16,7 +16,7 @@ export interface ZabModelOptions {
   readonly parts?: ZabParts;
   readonly properties?: ZabProperties;
   /**
-   * Whether every receipt of a packet is a separate step, even if its timing makes no difference (quiet-takes.ts).
+   * Whether every receipt of a packet is a separate step, even if its timing makes no difference (partial-order-reduction.ts).
    * Default false.
    */
   readonly everyTake?: boolean;

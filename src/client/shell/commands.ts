@@ -250,7 +250,7 @@ const close: Command = {
   },
 };
 
-/** Commands that use the connection. The shell's own commands are in cli-shell.ts. */
+/** Commands that use the connection. The shell's own commands are in shell.ts. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   addWatch,
   addauth,

@@ -1,5 +1,5 @@
 /**
- * Writes a server's trace, which `npm run check:traces` replays through the charts: chart steps, relevant packets, and
+ * Writes a server's trace, which `npm run tool -- traces` replays through the charts: chart steps, relevant packets, and
  * what was logged, applied and persisted. It is off by default; writers hold a `Tracer | null`.
  *
  * A line is a JSON array that begins with its number; see model-tests/conformance/traces/format.schema.ts. Frequent lines are

@@ -77,7 +77,7 @@ export interface Settings
   readonly digestEnabled: boolean;
   readonly skipAcl: boolean;
   readonly containerCheckIntervalMs: number;
-  /** File to which a trace for `npm run check:traces` is appended; null: no trace. */
+  /** File to which a trace for `npm run tool -- traces` is appended; null: no trace. */
   readonly traceFile: string | null;
 }
 
