@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { checkForeign } from "./check-foreign.ts";
+import { parseEdnHistory, printEdn } from "./edn.ts";
 import { ForeignError } from "./events.ts";
 
 function kv(...events: string[]): string {
@@ -76,4 +77,14 @@ test("an invalid history causes an error with the line number", () => {
   expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow(/NO_INVOKE/);
   expect(() => checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen")).toThrow(/BUSY/);
   expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow(/BAD_LINE/);
+});
+
+test("an event in EDN has the line in which it begins, and its strings may contain brackets", () => {
+  const text =
+    '; [a comment}\n[{:process 0, :type :invoke,\n :f :put, :value "]}("} {:process 0, :type :ok, :f :put, :value (1 :a)}] ; end';
+  expect(parseEdnHistory(text)).toMatchObject([
+    { line: 2, value: "]}(" },
+    { line: 3, value: [1, ":a"] },
+  ]);
+  expect(printEdn([1, ":a", "b", null])).toBe('[1 :a "b" nil]');
 });

@@ -1,44 +1,70 @@
-/**
- * A parser for the subset of EDN that histories use: nil, booleans, numbers, strings, keywords, symbols, lists,
- * vectors, sets and maps.
- */
+/** Histories in EDN, the notation of Jepsen. */
+import { type EDNVal, toEDNString } from "edn-data";
+import { EDNListParser } from "edn-data/dist/parse.js";
+import { messageOf } from "../../../src/common/errors.ts";
 import { ForeignError, type ForeignEvent, type Value } from "./events.ts";
 
-/** Keywords (with their colon) and symbols are represented as strings, maps as Map. */
-export type Edn = number | string | boolean | null | readonly Edn[] | Map<Edn, Edn>;
+/** Keywords (with their colon) and symbols are represented as strings. */
+type Edn = number | string | boolean | null | readonly Edn[] | Map<Edn, Edn>;
 
-/** Parses all values of a text. Throws SyntaxError. */
+const OPTIONS = { mapAs: "map", setAs: "array", listAs: "array", symbolAs: "string", charAs: "string" } as const;
+const KEYWORD = /^:[\w./*+!?<>=-]+$/;
+/** A bracket, or text up to the end of a map or line. */
+const PIECES = /([[\]()])|[^[\]()}\n]*[}\n]?/g;
+
+/** Parses all values of a text. Throws if one is incomplete. */
 export function parseEdn(text: string): Edn[] {
-  const reader = new EdnReader(text);
-  const values: Edn[] = [];
-  while (!reader.atEnd()) values.push(reader.value());
-  return values;
+  const parser = new EDNListParser(OPTIONS);
+  const values = parser.next(`(${text}\n)`);
+  if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
+  return values.map(plain);
 }
 
 /** Parses a history: one map per event, either in sequence or in a vector. Throws ForeignError. */
 export function parseEdnHistory(text: string): ForeignEvent[] {
-  const events: ForeignEvent[] = [];
-  const reader = new EdnReader(text);
+  const parser = new EDNListParser(OPTIONS);
+  const isBetweenEvents = (): boolean => parser.stack.length === 0;
+  const found: [value: Edn, line: number][] = [];
+  let line = 1;
+  let startLine = 1;
   try {
-    while (reader.toNext()) {
-      const line = reader.line;
-      const event = eventOf(reader.value(), line);
-      if (event !== null) events.push(event);
+    parser.next("(");
+    // The parser does not report positions, so it gets the text in pieces, without the brackets around the events.
+    for (const [piece, bracket] of `${text}\n`.matchAll(PIECES)) {
+      if (isBetweenEvents() && bracket !== undefined) continue;
+      if (isBetweenEvents()) startLine = line;
+      const values = parser.next(piece);
+      // It returns a value only when it sees the next character.
+      if (isBetweenEvents()) values.push(...parser.next(" "));
+      for (const value of values) found.push([plain(value), startLine]);
+      if (piece.endsWith("\n")) line++;
     }
+    parser.next(")");
+    if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    throw new ForeignError({ code: "BAD_LINE", line: reader.line, message: error.message }, { cause: error });
+    throw new ForeignError({ code: "BAD_LINE", line: startLine, message: messageOf(error) }, { cause: error });
   }
-  return events;
+  return found.flatMap(([value, at]) => eventOf(value, at) ?? []);
 }
 
-/** Formats a value as EDN. */
-export function printEdn(value: Edn | Value): string {
-  if (value === null) return "nil";
-  if (value instanceof Map) return `{${[...value].map((pair) => pair.map(printEdn).join(" ")).join(", ")}}`;
-  if (Array.isArray(value)) return `[${value.map(printEdn).join(" ")}]`;
-  if (typeof value !== "string") return String(value);
-  return KEYWORD.test(value) ? value : JSON.stringify(value);
+export function printEdn(value: Value): string {
+  return toEDNString(withKeywords(value));
+}
+
+/** Turns keywords into strings and drops tags. */
+function plain(value: unknown): Edn {
+  if (typeof value === "bigint") return Number(value);
+  if (value === null || typeof value !== "object") return value as Edn;
+  if (Array.isArray(value)) return value.map(plain);
+  if (value instanceof Map) return new Map([...value].map(([key, item]) => [plain(key), plain(item)]));
+  if (value instanceof Date) return value.toJSON();
+  return "key" in value ? `:${value.key}` : plain((value as { val: unknown }).val);
+}
+
+function withKeywords(value: Edn): EDNVal {
+  if (Array.isArray(value)) return value.map(withKeywords);
+  if (value instanceof Map) return { map: [...value].map(([key, item]) => [withKeywords(key), withKeywords(item)]) };
+  return typeof value === "string" && KEYWORD.test(value) ? { key: value.slice(1) } : (value as EDNVal);
 }
 
 /** null if the event is not from a client. */
@@ -57,84 +83,4 @@ function eventOf(value: Edn, line: number): ForeignEvent | null {
     value: (value.get(":value") ?? null) as Value,
     line,
   };
-}
-
-const CLOSING: Readonly<Record<string, string>> = { "[": "]", "(": ")", "{": "}", "#{": "}" };
-const ATOM = /[^\s,()[\]{}";]+/y;
-const KEYWORD = /^:[\w./*+!?<>=-]+$/;
-const BLANK = /(?:[\s,]+|;[^\n]*)*/y;
-/** Separators between values, including the delimiters of a surrounding list or vector. */
-const AROUND = /(?:[\s,[\]()]+|;[^\n]*)*/y;
-const STRING = /"(?:[^"\\]|\\[\s\S])*"/y;
-
-class EdnReader {
-  readonly #text: string;
-  #at = 0;
-  /** Position up to which lines were counted, and the result. */
-  #counted = 0;
-  #lines = 1;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  get line(): number {
-    for (; this.#counted < this.#at; this.#counted++) if (this.#text[this.#counted] === "\n") this.#lines++;
-    return this.#lines;
-  }
-
-  /** Moves to the next value, in a vector or not. Returns false if there is none. */
-  toNext(): boolean {
-    this.#take(AROUND);
-    return this.#at < this.#text.length;
-  }
-
-  atEnd(): boolean {
-    this.#take(BLANK);
-    return this.#at >= this.#text.length;
-  }
-
-  value(): Edn {
-    this.#take(BLANK);
-    const open = this.#text.startsWith("#{", this.#at) ? "#{" : (this.#text[this.#at] ?? "");
-    if (open in CLOSING) {
-      this.#at += open.length;
-      const items = this.#until(CLOSING[open]!);
-      return open === "{" ? mapOf(items) : items;
-    }
-    const string = this.#take(STRING);
-    if (string !== "") return JSON.parse(string.replaceAll("\n", "\\n")) as string;
-    const atom = this.#take(ATOM);
-    if (atom === "") throw new SyntaxError(`no value at "${this.#text.slice(this.#at, this.#at + 20)}"`);
-    // A tag specifies how to interpret the next value; the value itself is sufficient.
-    if (atom.startsWith("#")) return this.value();
-    if (atom === "nil") return null;
-    if (atom === "true" || atom === "false") return atom === "true";
-    const number = /^[+-]?\d[\d.eE+-]*[NM]?$/.test(atom) ? Number.parseFloat(atom) : Number.NaN;
-    return Number.isNaN(number) ? atom : number;
-  }
-
-  #until(end: string): Edn[] {
-    const items: Edn[] = [];
-    for (;;) {
-      if (this.atEnd()) throw new SyntaxError(`"${end}" is missing`);
-      if (this.#text[this.#at] === end) break;
-      items.push(this.value());
-    }
-    this.#at++;
-    return items;
-  }
-
-  #take(pattern: RegExp): string {
-    pattern.lastIndex = this.#at;
-    const found = pattern.exec(this.#text)?.[0] ?? "";
-    this.#at += found.length;
-    return found;
-  }
-}
-
-function mapOf(items: readonly Edn[]): Map<Edn, Edn> {
-  const map = new Map<Edn, Edn>();
-  for (let at = 0; at + 1 < items.length; at += 2) map.set(items[at]!, items[at + 1]!);
-  return map;
 }
