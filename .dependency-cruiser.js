@@ -103,8 +103,8 @@ export default {
     forbid("every file has a layer", { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) }, {}),
     forbid(
       "servers load no schema",
-      { pathNot: SCHEMA },
-      { path: `^src/.*${SCHEMA}`, dependencyTypesNot: ["type-only"] },
+      { path: "^(spec|src)/", pathNot: [SCHEMA, "^src/cli/explain/"] },
+      { path: [`^src/.*${SCHEMA}`, "^src/cli/json-files"], dependencyTypesNot: ["type-only"] },
     ),
   ],
   options: {

@@ -5,15 +5,15 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { UsageError } from "../src/cli/command-line.ts";
-import { thisMachine } from "./machine.ts";
-import type { Measurement } from "./measurement.ts";
+import { writeJsonFile } from "../src/cli/json-files.ts";
 import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, RESULTS } from "./paths.ts";
 import { hottest } from "./profile.ts";
-import { type GoalResult, goalsOf, goalsTable } from "./report/goals.ts";
+import { goalsOf, goalsTable } from "./report/goals.ts";
 import { page } from "./report/page.ts";
 import { clock, Progress } from "./report/progress.ts";
 import { table } from "./report/table.ts";
+import { BenchResult, thisMachine } from "./results.ts";
 import { estimate, generatorCheck, generatorNote, runAll } from "./run.ts";
 import { chosen, type Scenario } from "./scenarios.ts";
 import { type System, zoetrope, zookeeper } from "./systems/system.ts";
@@ -43,26 +43,15 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const goals =
     names[1] === "zookeeper" || options.set === "goals" ? goalsOf(measurements, OURS, "zookeeper", options.tls) : [];
   if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
-  writeResult({ out, date, systems, scenarios, measurements, goals });
+  writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
   if (profileDir !== null) say(hottest(profileDir));
   return Number(process.exitCode ?? 0);
 }
 
-interface Result {
-  readonly out: string;
-  readonly date: string;
-  readonly systems: readonly System[];
-  readonly scenarios: readonly Scenario[];
-  readonly measurements: readonly Measurement[];
-  readonly goals: readonly GoalResult[];
-}
-
-function writeResult({ out, date, systems, scenarios, measurements, goals }: Result): void {
-  const named = systems.map(({ name, title }) => ({ name, title }));
-  const machine = thisMachine();
-  writeFileSync(out, `${JSON.stringify({ date, machine, systems: named, measurements, goals }, null, 1)}\n`);
+function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): void {
+  writeJsonFile(BenchResult, out, result, 1);
   const html = out.replace(/(\.json)?$/, ".html");
-  writeFileSync(html, page({ date, machine, systems: named, scenarios, measurements, goals }));
+  writeFileSync(html, page({ ...result, scenarios }));
   say(`\nWritten: ${out}\n         ${html}`);
 }
 

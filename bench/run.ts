@@ -6,11 +6,11 @@ import { join } from "node:path";
 import type { Ensemble } from "../linearizability/cluster/ensemble.ts";
 import { EVENTS, SeedFile } from "./events/events.ts";
 import { runLoad } from "./load/run-load.ts";
-import { type LoadMeasurement, type Measurement, measurementOf, median } from "./measurement.ts";
+import { measurementOf, median } from "./measurement.ts";
 import { chartStepsOf, stallsOf, watchStalls } from "./probe/probe-client.ts";
-import type { Stalls } from "./probe/server-probe.ts";
 import type { Progress } from "./report/progress.ts";
 import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
+import type { LoadMeasurement, Measurement, Stalls } from "./results.ts";
 import { type EventScenario, type LoadScenario, type Scenario, warmUpOf } from "./scenarios.ts";
 import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 

@@ -1,5 +1,5 @@
 /** Example measurements for the tests of reports. */
-import type { EventMeasurement, LoadMeasurement } from "./measurement.ts";
+import type { EventMeasurement, LoadMeasurement } from "./results.ts";
 
 /** `cost`: multiplies all costs; at 1, an operation costs ten times as much as in the bare loop. */
 export function loadMeasurement(scenario: string, system: string, cost = 1): LoadMeasurement {

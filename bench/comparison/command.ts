@@ -2,26 +2,23 @@
  * `npm run bench` without options, or with `--against`: checks whether the working tree is slower than another
  * revision.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { thisMachine } from "../machine.ts";
+import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import type { CompareOptions } from "../options.ts";
 import { BASELINE, CHECKOUT, HISTORY, RESULTS } from "../paths.ts";
+import { Baseline, Comparison, thisMachine } from "../results.ts";
 import { revision, zoetrope } from "../systems/system.ts";
 import { compare } from "./compare.ts";
 import { entryOf, remember } from "./history.ts";
 import { changesTable, comparisonPage, conclusionOf } from "./report.ts";
 import { buildRevision, commitOf } from "./revision.ts";
 
-interface Recorded {
-  readonly revision: string;
-}
-
 /** @returns the exit code */
 export async function compareRevisions(options: CompareOptions): Promise<number> {
   const { against, minutes, dataDir, serverBuild, plantedSlowdown } = options;
-  const before = buildRevision(against ?? recorded(), say);
+  const before = buildRevision(against ?? readJsonFile(Baseline, BASELINE).revision, say);
   const date = new Date().toISOString();
   // A build that is started without the launcher consists of many files; the other revision is then started in the same
   // way.
@@ -51,7 +48,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const html = out.replace(/(\.json)?$/, ".html");
   const machine = thisMachine();
   mkdirSync(dirname(out), { recursive: true });
-  writeFileSync(out, `${JSON.stringify({ date, machine, now: ours.title, before: before.title, changes }, null, 1)}\n`);
+  writeJsonFile(Comparison, out, { date, machine, now: ours.title, before: before.title, changes }, 1);
   const where = `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}`;
   writeFileSync(html, comparisonPage({ date, machine: where, now: ours.title, before: before.title, changes }));
   if (!isDirect) remember(HISTORY, entryOf(changes, { date, revision: revision(CHECKOUT), against: before.title }));
@@ -63,14 +60,9 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
 export function recordRevision(): number {
   const commit = commitOf("HEAD");
   if (commit === null) throw new UsageError(`${CHECKOUT} is no git checkout, so there is no commit to record.`);
-  const entry: Recorded = { revision: commit };
-  writeFileSync(BASELINE, `${JSON.stringify(entry, null, 2)}\n`);
+  writeJsonFile(Baseline, BASELINE, { revision: commit });
   say(`Written: ${BASELINE}. npm run bench compares with ${commit.slice(0, 12)} from now on.`);
   return 0;
-}
-
-function recorded(): string {
-  return (JSON.parse(readFileSync(BASELINE, "utf8")) as Recorded).revision;
 }
 
 function say(line: string): void {

@@ -2,14 +2,12 @@
  * Compares two revisions within a given time. Suspected and undecided changes are measured again on newly started
  * servers, and reported only if they are confirmed.
  */
+
+import type { Change } from "../results.ts";
 import { HEADLINES } from "./headlines.ts";
 import { type LookOptions, lookAt, type Measured, type Sides } from "./in-turns.ts";
 import { lookAtStarts } from "./starts.ts";
-import { confirms, type Estimate, isSettled, judge, pooled, type Verdict } from "./statistics.ts";
-
-export interface Change extends Measured {
-  readonly verdict: Verdict;
-}
+import { confirms, type Estimate, isSettled, judge, pooled } from "./statistics.ts";
 
 export interface CompareOptions extends Pick<LookOptions, "dataDir" | "doing"> {
   /** Total time in ms. */

@@ -1,17 +1,9 @@
 /** `npm run tool -- bench-history`: how costs have changed over the comparisons made on this machine, one line per figure. */
-import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
+import { decodeJson, readLines } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import type { Change } from "./compare.ts";
-
-export interface HistoryEntry {
-  readonly date: string;
-  readonly revision: string;
-  /** The other revision. Changes against different revisions are not shown together. */
-  readonly against: string;
-  /** By figure: 0.1 means a tenth more than the other revision. */
-  readonly changes: Readonly<Record<string, number>>;
-}
+import { type Change, HistoryEntry } from "../results.ts";
 
 const BARS = "▁▂▃▄▅▆▇█";
 /** Number of comparisons per line. */
@@ -31,8 +23,7 @@ export function remember(file: string, entry: HistoryEntry): void {
 
 export function recall(file: string): HistoryEntry[] {
   if (!existsSync(file)) return [];
-  const lines = readFileSync(file, "utf8").split("\n");
-  return lines.filter((line) => line !== "").map((line) => JSON.parse(line) as HistoryEntry);
+  return [...readLines(file)].flatMap((text, at) => (text === "" ? [] : decodeJson(HistoryEntry, text, file, at + 1)));
 }
 
 /** Shows the comparisons with the same revision as the last one. */

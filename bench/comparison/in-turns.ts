@@ -8,6 +8,7 @@ import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { TurnsLoad, TurnsOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
+import type { Change } from "../results.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { Headline } from "./headlines.ts";
 import { type Estimate, estimateOf } from "./statistics.ts";
@@ -28,13 +29,7 @@ export interface LookOptions {
 }
 
 /** Measurements of one figure. */
-export interface Measured extends Estimate {
-  readonly name: string;
-  /** Median cost in µs per request. */
-  readonly now: number;
-  readonly before: number;
-  readonly unit: "µs" | "ms" | "bytes";
-}
+export type Measured = Omit<Change, "verdict">;
 
 /** Disables snapshots, whose cost would otherwise fall into the turn of one of the revisions. */
 const SETTINGS = ["snapCount=1000000000"];

@@ -4,7 +4,7 @@ import { formatTable } from "../../src/cli/table.ts";
 import { STYLE } from "../report/page-style.ts";
 import { escaped } from "../report/svg.ts";
 import { inUnit } from "../report/table.ts";
-import type { Change } from "./compare.ts";
+import type { Change } from "../results.ts";
 import { percent } from "./history.ts";
 import type { Measured } from "./in-turns.ts";
 

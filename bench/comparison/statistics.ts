@@ -5,6 +5,7 @@
  * of turns (a bootstrap over blocks).
  */
 import { Random } from "../../src/testing/random.ts";
+import type { Change } from "../results.ts";
 
 /** Smaller changes are not reported: the layout of the code in memory alone can cause them between two builds. */
 export const LEAST_NAMED = 0.05;
@@ -22,12 +23,7 @@ const FEWEST_BLOCKS = 5;
 const LEAST_ERROR = 0.008;
 const RESAMPLED = 100;
 
-export interface Estimate {
-  /** 0.1 means a tenth more than before. */
-  readonly change: number;
-  /** Standard error of the logarithm of the change; Infinity if there are too few blocks. */
-  readonly error: number;
-}
+export type Estimate = Pick<Change, "change" | "error">;
 
 /** @param blocks logarithms of ratios; those of adjacent turns are in one block */
 export function estimateOf(blocks: readonly (readonly number[])[]): Estimate {
@@ -45,7 +41,7 @@ function doubtOf(blocks: number): number {
   return 1 + 28 / (blocks - 1) ** 2;
 }
 
-export type Verdict = "slower" | "faster" | "same" | "undecided";
+export type Verdict = Change["verdict"];
 
 /** Result of a first measurement. Undecided: a slowdown of 10 % can be neither reported nor excluded yet. */
 export function judge({ change, error }: Estimate): Verdict {

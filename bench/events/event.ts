@@ -6,8 +6,8 @@ import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/en
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import type { Work } from "../load/load-requests.ts";
 import { runLoad } from "../load/run-load.ts";
-import type { EventMeasurement, Figure, Unit } from "../measurement.ts";
 import { watchStalls } from "../probe/probe-client.ts";
+import type { EventMeasurement, Figure, Unit } from "../results.ts";
 import type { EventScenario } from "../scenarios.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
 

@@ -2,7 +2,8 @@
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { runLoad } from "../load/run-load.ts";
-import { type EventMeasurement, median, type Timeline } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { EventMeasurement, Timeline } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
 import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 

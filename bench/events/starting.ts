@@ -10,8 +10,9 @@ import { Histogram } from "../load/histogram.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { WireSession } from "../load/wire-session.ts";
-import { type EventMeasurement, median, percentilesOf } from "../measurement.ts";
+import { median, percentilesOf } from "../measurement.ts";
 import { stallsOf } from "../probe/probe-client.ts";
+import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
 import {
   burst,

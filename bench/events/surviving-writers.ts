@@ -7,7 +7,8 @@ import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
-import { type EventMeasurement, median } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS, STOP_GRACE_MS } from "../systems/system.ts";
 import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 

@@ -1,7 +1,8 @@
 /** What it costs the servers that somebody watches them on the live page. */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import { type EventMeasurement, median } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { EventMeasurement } from "../results.ts";
 import { burst, type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const WARM_MS = 2500;

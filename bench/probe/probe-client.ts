@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import type { ProbeAnswer, ProbeRequest, Stalls } from "./server-probe.ts";
+import type { Stalls } from "../results.ts";
+import type { ProbeAnswer, ProbeRequest } from "./server-probe.ts";
 
 const TIMEOUT_MS = 20_000;
 

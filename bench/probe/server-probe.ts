@@ -5,15 +5,10 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import type { Stalls } from "../results.ts";
 
 export type ProbeRequest = "watch" | "stalls" | "live-memory";
 export type ProbeAnswer = Stalls | { readonly liveBytes: number };
-
-/** Delays of event loop turns since "watch" in ms. */
-export interface Stalls {
-  readonly p999Ms: number;
-  readonly longestMs: number;
-}
 
 const RESOLUTION_MS = 2;
 const NS_PER_MS = 1e6;

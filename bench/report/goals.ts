@@ -3,16 +3,9 @@
  */
 
 import { formatTable } from "../../src/cli/table.ts";
-import { type LoadMeasurement, type Measurement, median } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { GoalResult, LoadMeasurement, Measurement } from "../results.ts";
 import { eventsOf, figureOf, inUnit, loadsOf, ratiosOf } from "./table.ts";
-
-export interface GoalResult {
-  readonly what: string;
-  readonly goal: string;
-  readonly measured: string;
-  /** null if not measured in this run. */
-  readonly met: boolean | null;
-}
 
 interface Measured {
   readonly value: number;

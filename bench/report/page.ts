@@ -1,9 +1,6 @@
 /** A self-contained HTML page for one run: plots first, then all numbers. */
-import type { Machine } from "../machine.ts";
-import type { Measurement } from "../measurement.ts";
-
+import type { GoalResult, Machine, Measurement } from "../results.ts";
 import type { LoadScenario, Scenario } from "../scenarios.ts";
-import type { GoalResult } from "./goals.ts";
 import { STYLE } from "./page-style.ts";
 import { cpuPerOperation, failoverTimelines, latencyPercentiles, type Plot, throughputByReads } from "./plots.ts";
 import { escaped } from "./svg.ts";

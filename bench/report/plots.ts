@@ -2,7 +2,8 @@
  * The plots of a run: throughput by percentage of reads, latency percentiles, a timeline of a failover, CPU per
  * operation.
  */
-import { type LoadMeasurement, type Measurement, median, type Timeline } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { LoadMeasurement, Measurement, Timeline } from "../results.ts";
 import type { LoadScenario, Scenario } from "../scenarios.ts";
 import {
   axes,

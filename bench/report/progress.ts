@@ -2,7 +2,7 @@
  * Shows what the bench is doing and the remaining time, as a line that is overwritten on a terminal, or as plain lines
  * elsewhere.
  */
-import type { EventMeasurement, LoadMeasurement } from "../measurement.ts";
+import type { EventMeasurement, LoadMeasurement } from "../results.ts";
 import { duration, inUnit, thousands } from "./table.ts";
 
 const BAR = 20;

@@ -1,7 +1,8 @@
 /** Results as tables for a terminal: one line per scenario and system, with the ratio below the second system. */
 
 import { formatTable } from "../../src/cli/table.ts";
-import { type EventMeasurement, type LoadMeasurement, type Measurement, median, type Unit } from "../measurement.ts";
+import { median } from "../measurement.ts";
+import type { EventMeasurement, LoadMeasurement, Measurement, Unit } from "../results.ts";
 import type { Scenario } from "../scenarios.ts";
 
 export interface Column {

@@ -5,9 +5,8 @@
 import { existsSync } from "node:fs";
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
-import { missingFiles } from "../history/left-files.ts";
 import { readHistoryFile } from "../history/read-history.ts";
-import { type RunFolder, serverPath } from "../history/run-folder.ts";
+import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { doubtsOf, type Figures, figuresOf } from "./floors.ts";
 import { causesFirst } from "./headline.ts";
@@ -38,7 +37,7 @@ export interface RunOptions {
   readonly progress?: (text: string) => void;
 }
 
-/** Throws HistoryError, and errors of the file system. */
+/** Throws FileFormatError, and errors of the file system. */
 export function checkRun({ folder, historyFile, manifest }: RunFolder, options: RunOptions = {}): Judgement {
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
   const started = performance.now();

@@ -1,7 +1,8 @@
 /** Descriptions of operations, used in violations, stories and pages. */
 
 import type { SubOperation } from "../history/format.ts";
-import { MODES, OPS, Op, type Operations, Outcome } from "../history/operations.ts";
+import { MODES } from "../history/format.ts";
+import { OPS, Op, type Operations, Outcome } from "../history/operations.ts";
 
 const MAX_DATA = 24;
 

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
-import { OperatingError } from "../../src/common/errors.ts";
+import { FileFormatError, OperatingError } from "../../src/common/errors.ts";
 import { newestRun, openRun, reportPath } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
 import { writeReport } from "../report/index.ts";
@@ -128,7 +128,8 @@ function smokeRun(under: string): string | null {
 
 /** A missing or unreadable history is not evidence; other errors are faults of the checker. */
 function harness(error: unknown): Result {
-  if (!(error instanceof OperatingError) && !(error instanceof Error && "syscall" in error)) throw error;
+  const isBadInput = error instanceof OperatingError || error instanceof FileFormatError;
+  if (!isBadInput && !(error instanceof Error && "syscall" in error)) throw error;
   print(`DOUBT harness: ${error.message}\nverdict: unknown, harness`);
   return "unknown";
 }

@@ -1,10 +1,11 @@
 /** Evidence in a run folder besides the history: traces of the servers, and problems that the run itself found. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
-import { readLines } from "../../model-tests/conformance/traces/read-lines.ts";
 import { RULES } from "../../model-tests/conformance/traces/violation.ts";
+import { readJsonFile, readLines } from "../../src/cli/json-files.ts";
 import type { RunManifest } from "../history/format.ts";
+import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { serverPath } from "../history/run-folder.ts";
 import type { Violation } from "./violation.ts";
@@ -18,7 +19,6 @@ export interface TraceCheck {
   readonly took: number;
 }
 
-const SUMMARY_FILE = "summary.json";
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
 /** If the files of a stopped server are changed, its next start cannot continue the trace. */
 const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
@@ -55,7 +55,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
 export function findingsOf(folder: string): Violation[] {
   const file = join(folder, SUMMARY_FILE);
   if (!existsSync(file)) return [];
-  const { findings } = JSON.parse(readFileSync(file, "utf8")) as { readonly findings?: readonly string[] };
+  const { findings } = readJsonFile(RunSummary, file);
   return (findings ?? []).map((summary) => {
     return {
       property: "C7 servers catch up",

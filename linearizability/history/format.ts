@@ -1,18 +1,17 @@
 /**
  * The record of a run: written by `npm run faults` and judged by `npm run check:linearizability`. The format is stable
- * (version 1). Programs that write histories can use these types; the Schema is in `format.schema.ts`, the reader in
- * `read-history.ts`.
+ * (version 1). The reader is in `read-history.ts`.
  *
  * A run folder:
  *
  *     runs/<name>/
  *       run.json                          RunManifest
+ *       summary.json, files.json          RunSummary and FileSizes, written at the end
  *       history.jsonl                     one Line of JSON each, in the order in which they were observed
  *       servers/<id>/data/version-2/      snapshots, epochs and logs as the server left them (after the final phase)
  *       servers/<id>/log/version-2/       the logs, if dataLogDir is a separate directory
  *       servers/<id>/before-<n>/          copies from before the n-th loss of data: the files of a directory that was
- *       emptied,
- *                                         or the log that was damaged
+ *                                         emptied, or the log that was damaged
  *       servers/<id>/server.log           the server's log; there may be other files beside it (traces …)
  *       report/                           written by the checker
  *
@@ -32,10 +31,15 @@
  * client with a chroot records them including the chroot.
  */
 
+import * as ParseResult from "effect/ParseResult";
+import * as S from "effect/Schema";
+
 export const HISTORY_FORMAT = "zoetrope-history";
 export const HISTORY_VERSION = 1;
 export const HISTORY_FILE = "history.jsonl";
 export const MANIFEST_FILE = "run.json";
+export const SUMMARY_FILE = "summary.json";
+export const SIZES_FILE = "files.json";
 export const REPORT_FOLDER = "report";
 
 /** Folder of a server in the run folder. Logs and snapshots in it are found by their names, at any depth. */
@@ -43,326 +47,298 @@ export function serverFolder(id: number): string {
   return `servers/${id}`;
 }
 
-export interface RunManifest {
-  readonly format: typeof HISTORY_FORMAT;
-  readonly version: typeof HISTORY_VERSION;
-  readonly name: string;
-  /** Command that repeats the schedule. */
-  readonly command: string;
-  readonly seed: number;
-  /** "white": the data directories are complete. "black": only the clients' view is known (a foreign ensemble). */
-  readonly box: "white" | "black";
-  readonly system: string;
-  readonly servers: readonly number[];
-  /** Names of the workloads. The checker derives requirements from them (docs/testing.md). */
-  readonly workloads: readonly string[];
-  readonly nemeses: readonly string[];
-  readonly tickTimeMs: number;
-  /** In bytes, if the run set it. */
-  readonly juteMaxBuffer?: number | undefined;
-  /** What a run must reach to count as evidence. Omitted floors are not required. */
-  readonly floors: Floors;
-}
+const optional = <A>(schema: S.Schema<A>) => S.optionalWith(schema, { exact: true });
+const Count = S.Number.pipe(S.filter((n) => Number.isInteger(n) && n >= 0, { description: "a non-negative integer" }));
+const Strings = S.Array(S.String);
+const formatAndVersion = { format: S.Literal(HISTORY_FORMAT), version: S.Literal(HISTORY_VERSION) };
 
-export interface Floors {
+const Floors = S.Struct({
   /** Number of operations answered with success or a definite error. */
-  readonly completed?: number;
+  completed: optional(S.NonNegative),
   /** Number of elections after the first, counted by `server` lines with state "leading". */
-  readonly leaderChanges?: number;
+  leaderChanges: optional(S.NonNegative),
   /** Requests per second during the load phase. */
-  readonly offeredPerSecond?: number;
+  offeredPerSecond: optional(S.NonNegative),
   /** Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal. */
-  readonly recoveredShare?: number;
-  readonly recoveryWithinMs?: number;
+  recoveredShare: optional(S.NonNegative),
+  recoveryWithinMs: optional(S.NonNegative),
   /** Share of operations with a known result, among those requested outside of faults. */
-  readonly determinateShare?: number;
+  determinateShare: optional(S.NonNegative),
+});
+export type Floors = typeof Floors.Type;
+
+export const RunManifest = S.Struct({
+  ...formatAndVersion,
+  name: S.String,
+  /** Command that repeats the schedule. */
+  command: S.String,
+  seed: S.Number,
+  /** "white": the data directories are complete. "black": only the clients' view is known (a foreign ensemble). */
+  box: S.Literal("white", "black"),
+  system: S.String,
+  servers: S.Array(Count),
+  /** Names of the workloads. The checker derives requirements from them (docs/testing.md). */
+  workloads: Strings,
+  nemeses: Strings,
+  tickTimeMs: Count,
+  /** In bytes, if the run set it. */
+  juteMaxBuffer: S.optional(Count),
+  /** What a run must reach to count as evidence. Omitted floors are not required. */
+  floors: Floors,
+});
+export type RunManifest = typeof RunManifest.Type;
+
+/** The checker reads only the findings; the rest is for people. */
+export const RunSummary = S.partial(
+  S.Struct({
+    command: S.String,
+    counts: S.Object,
+    reached: S.Object,
+    /** Sentences: problems that no fault explains, floors that were not reached, and nemeses that could not run. */
+    findings: Strings,
+    missing: Strings,
+    skipped: Strings,
+  }),
+);
+
+/** Sizes in bytes of all logs and snapshots, by their path in the run folder. */
+export const FileSizes = S.Record({ key: S.String, value: Count });
+
+// ---- operations. Values from servers need only have the right type: a wrong value is a violation, not a damaged file.
+
+const Session = S.String.pipe(S.pattern(/^0x[0-9a-f]{1,16}$/i));
+const path = S.String;
+const data = S.NullOr(S.String);
+/** -1 matches any version. */
+const version = S.Int;
+const acl = S.Array(S.Struct({ perms: S.Number, scheme: S.String, id: S.String }));
+export type AclRecord = (typeof acl.Type)[number];
+
+const stat = S.Struct({
+  czxid: S.Number,
+  mzxid: S.Number,
+  pzxid: S.Number,
+  ctime: S.Number,
+  mtime: S.Number,
+  version: S.Number,
+  cversion: S.Number,
+  aversion: S.Number,
+  ephemeralOwner: Session,
+  dataLength: S.Number,
+  numChildren: S.Number,
+}).annotations({ identifier: "a Stat" });
+export type StatRecord = typeof stat.Type;
+
+export const MODES = [
+  "persistent",
+  "ephemeral",
+  "persistentSequential",
+  "ephemeralSequential",
+  "container",
+  "persistentWithTTL",
+  "persistentSequentialWithTTL",
+] as const;
+export type CreateMode = (typeof MODES)[number];
+
+/** Without `acl`, everybody has all permissions. */
+const CreateArgs = S.Struct({ path, data, mode: S.Literal(...MODES), ttlMs: optional(Count), acl: optional(acl) });
+export type CreateArgs = typeof CreateArgs.Type;
+const VersionArgs = S.Struct({ path, version });
+const SetDataArgs = S.Struct({ path, data, version });
+/** `watch`: a watch is set if the reply is a success, or NONODE for `exists`. */
+const ReadArgs = S.Struct({ path, watch: optional(S.Boolean) });
+export type ReadArgs = typeof ReadArgs.Type;
+const Nothing: S.Schema<Readonly<Record<string, never>>> = S.Struct({});
+
+const SubOperation = S.Union(
+  S.Struct({ op: S.Literal("create"), args: CreateArgs }),
+  S.Struct({ op: S.Literal("delete"), args: VersionArgs }),
+  S.Struct({ op: S.Literal("setData"), args: SetDataArgs }),
+  S.Struct({ op: S.Literal("check"), args: VersionArgs }),
+);
+export type SubOperation = typeof SubOperation.Type;
+
+/** In the order of the ops. A setData has a stat; a create has one only from some servers. */
+const SubResult = S.Struct({ path: optional(path), stat: optional(stat) });
+export type SubResult = typeof SubResult.Type;
+
+/** The field `args` of an operation's `invoke` line, and the field `res` of its `ok` line. */
+const operation = <Args, Res>(args: S.Schema<Args>, res: S.Schema<Res>) => ({
+  invoke: S.Struct({ args }),
+  ok: S.Struct({ res }),
+});
+
+const OPERATIONS = {
+  create: operation(CreateArgs, S.Struct({ path, stat: optional(stat) })),
+  delete: operation(VersionArgs, Nothing),
+  setData: operation(SetDataArgs, S.Struct({ stat })),
+  setACL: operation(S.Struct({ path, version, acl }), S.Struct({ stat })),
+  multi: operation(S.Struct({ ops: S.Array(SubOperation) }), S.Struct({ results: S.Array(SubResult) })),
+  getData: operation(ReadArgs, S.Struct({ data, stat })),
+  exists: operation(ReadArgs, S.Struct({ stat })),
+  getChildren: operation(ReadArgs, S.Struct({ children: Strings, stat: optional(stat) })),
+  getACL: operation(ReadArgs, S.Struct({ acl, stat })),
+  sync: operation(ReadArgs, Nothing),
+  addWatch: operation(S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }), Nothing),
+  removeWatches: operation(S.Struct({ path, type: S.Literal("children", "data", "any") }), Nothing),
+  /** Sent by the client library after a reconnect (setWatches, setWatches2) to set all its watches again. */
+  setWatches: operation(S.Struct({ relativeZxid: optional(S.Number) }), Nothing),
+  closeSession: operation(Nothing, Nothing),
+};
+type Schemas = typeof OPERATIONS;
+export type OpName = keyof Schemas;
+/** An operation with its arguments. */
+export type Operation = { [Op in OpName]: { readonly op: Op } & Schemas[Op]["invoke"]["Type"] }[OpName];
+export type Arguments = Operation["args"];
+export type Result = Schemas[OpName]["ok"]["Type"]["res"];
+
+/** An `ok` line does not name its operation, so the reader decodes its result when it has found the request. */
+export function resultSchema(op: OpName): S.Schema<{ readonly res: Result }> {
+  return OPERATIONS[op].ok as S.Schema.AnyNoContext;
 }
 
-export type Line =
-  | Header
-  | Invoke
-  | Ok
-  | Fail
-  | Info
-  | WatchEvent
-  | Connection
-  | Fault
-  | ServerLine
-  | Phase
-  | Digest
-  | End;
+// ---- lines
 
-export interface Header {
-  readonly kind: "header";
-  readonly format: typeof HISTORY_FORMAT;
-  readonly version: typeof HISTORY_VERSION;
+const line = <const Kind extends string, Fields extends S.Struct.Fields>(kind: Kind, fields: Fields) =>
+  S.Struct({ kind: S.Literal(kind), t: S.NonNegative, ...fields });
+
+export const Header = S.Struct({
+  kind: S.Literal("header"),
+  ...formatAndVersion,
   /** Wall clock in ms since 1970 at t = 0, to compare with the times in txns. */
-  readonly startedAt: number;
-}
-
-/** The last line. `lines` is the total number of lines, including this one. */
-export interface End {
-  readonly kind: "end";
-  readonly t: number;
-  readonly lines: number;
-}
+  startedAt: S.NonNegative,
+}).annotations({ identifier: "the header of a history" });
 
 /** The client and its connection. */
-export interface Where {
+const where = {
   /**
    * A thread of the load with its own client. Its operations may overlap (pipelining). When its session ends, it may
    * continue with a new one. Each has a lane in the report.
    */
-  readonly proc: number;
-  readonly session: string;
+  proc: Count,
+  session: Session,
   /** Number of the client's connection, from 1; 0 before the first (ConnectionInfo.generation). */
-  readonly conn: number;
+  conn: Count,
   /** Id of the server; 0 if there is none or it is unknown. */
-  readonly server: number;
-}
+  server: Count,
+};
+export type Where = S.Struct.Type<typeof where>;
+
+const request = {
+  /** Unique in the history; a request and its completion have the same id. */
+  id: Count,
+  /** The cxid in the txn log, if the request was sent; 0 if the client does not provide it. */
+  xid: S.Int,
+  ...where,
+};
 
 /** Session, connection and server are those at the time of the request; those in the completion are decisive. */
-export interface Invoke extends Where {
-  readonly kind: "invoke";
-  readonly t: number;
-  /** Unique in the history; the completion has the same id. */
-  readonly id: number;
-  /** The cxid in the txn log, if the request was sent; 0 if the client does not provide it. */
-  readonly xid: number;
-  readonly op: Operation["op"];
-  readonly args: Arguments;
-}
+const Invoke = line("invoke", {
+  ...request,
+  op: S.Literal(...(Object.keys(OPERATIONS) as OpName[])),
+  args: S.make<Arguments>(S.Object.ast),
+}).pipe(
+  S.filter((invoke) => {
+    const args = ParseResult.decodeUnknownEither(OPERATIONS[invoke.op].invoke as S.Schema.AnyNoContext)(invoke);
+    return args._tag === "Right" || args.left;
+  }),
+);
+export type Invoke = typeof Invoke.Type;
 
-/** `Where` is the connection that answered. */
-export interface Completion extends Where {
-  readonly t: number;
-  readonly id: number;
-  readonly xid: number;
-  /** ReplyHeader.zxid. */
-  readonly zxid: number;
-}
+/** The connection is the one that answered, and the zxid is ReplyHeader.zxid. */
+const completion = { ...request, zxid: S.Number };
 
-export interface Ok extends Completion {
-  readonly kind: "ok";
-  readonly res: Result;
-}
+const Ok = line("ok", { ...completion, res: S.make<Result>(S.Object.ast) });
 
 /**
  * An error in a reply, or a request that was certainly never sent (zxid -1). `err` is a name of ErrorCode ("NONODE"). A
- * read of a missing node, including `exists`, is a `fail` with NONODE.
+ * read of a missing node, including `exists`, is a `fail` with NONODE. A multi has the code of each op in `results`,
+ * "OK" before the one that failed.
  */
-export interface Fail extends Completion {
-  readonly kind: "fail";
-  readonly err: string;
-  /** For a failed multi: the code of each op, "OK" before the one that failed. */
-  readonly res?: { readonly results: readonly string[] };
-}
+const Fail = line("fail", { ...completion, err: S.String, res: optional(S.Struct({ results: Strings })) });
 
 /**
  * The result is unknown: the connection broke, the session expired, or the run ended. `conn` is the connection on which
  * the request was sent.
  */
-export interface Info extends Completion {
-  readonly kind: "info";
-  readonly err: string;
-}
+const Info = line("info", { ...completion, err: S.String });
+export type Completion = typeof Ok.Type | typeof Fail.Type | typeof Info.Type;
 
-/**
- * A notification from the server, recorded once per connection, path and type, however many watchers the application
- * has.
- */
-export interface WatchEvent extends Where {
-  readonly kind: "event";
-  readonly t: number;
-  readonly type: "created" | "deleted" | "dataChanged" | "childrenChanged";
-  readonly path: string;
+/** A notification, recorded once per connection, path and type, however many watchers the application has. */
+const WatchEvent = line("event", {
+  ...where,
+  type: S.Literal("created", "deleted", "dataChanged", "childrenChanged"),
+  path,
   /** From the header: the zxid of the cause, or -1 from servers before 3.9. */
-  readonly zxid: number;
-}
+  zxid: S.Number,
+});
+export type WatchEvent = typeof WatchEvent.Type;
 
-export interface Connection extends Where {
-  readonly kind: "conn";
-  readonly t: number;
+const Connection = line("conn", {
+  ...where,
   /** vanished: the client is gone without closing its session, and no server receives anything from it afterwards. */
-  readonly state:
-    | "connecting"
-    | "connected"
-    | "readOnly"
-    | "disconnected"
-    | "expired"
-    | "closed"
-    | "authFailed"
-    | "vanished";
+  state: S.Literal(
+    "connecting",
+    "connected",
+    "readOnly",
+    "disconnected",
+    "expired",
+    "closed",
+    "authFailed",
+    "vanished",
+  ),
   /** Timeout granted by the server; only with "connected". */
-  readonly timeoutMs?: number;
+  timeoutMs: optional(S.Number),
   /** The last zxid that the client reported to the server; only with "connected". */
-  readonly lastZxidSeen?: number;
+  lastZxidSeen: optional(S.Number),
   /** The invalid answer because of which the client closed the connection; only with "disconnected". */
-  readonly broken?: string;
-}
+  broken: optional(S.String),
+});
+export type Connection = typeof Connection.Type;
 
 /** An injected fault and its repair have the same `fault`. A fault without a repair (a kill -9) is a "point". */
-export interface Fault {
-  readonly kind: "fault";
-  readonly t: number;
-  readonly fault: string;
-  readonly nemesis: string;
-  readonly action: "inject" | "heal" | "point" | "skipped";
-  readonly targets: readonly number[];
+const Fault = line("fault", {
+  fault: S.String,
+  nemesis: S.String,
+  action: S.Literal("inject", "heal", "point", "skipped"),
+  targets: S.Array(Count),
   /** One sentence. */
-  readonly detail: string;
-}
+  detail: S.String,
+});
+export type Fault = typeof Fault.Type;
 
-export interface ServerLine {
-  readonly kind: "server";
-  readonly t: number;
-  readonly server: number;
-  readonly state:
-    | "started"
-    | "looking"
-    | "following"
-    | "leading"
-    | "observing"
-    | "exited"
-    | "killed"
-    | "paused"
-    | "resumed";
+const ServerLine = line("server", {
+  server: Count,
+  state: S.Literal("started", "looking", "following", "leading", "observing", "exited", "killed", "paused", "resumed"),
   /** Only with "leading". */
-  readonly epoch?: number;
-  readonly detail?: string;
-}
+  epoch: optional(S.Number),
+  detail: optional(S.String),
+});
+export type ServerLine = typeof ServerLine.Type;
 
 /** load: requests with faults. heal: requests without faults. final: synced reads and digests, then the end. */
-export interface Phase {
-  readonly kind: "phase";
-  readonly t: number;
-  readonly phase: "load" | "heal" | "final";
-}
+const Phase = line("phase", { phase: S.Literal("load", "heal", "final") });
+export type Phase = typeof Phase.Type;
 
-/** Digest of a server's tree (from the four-letter words `hash` or `mntr`). Equal zxids must have equal digests. */
-export interface Digest {
-  readonly kind: "digest";
-  readonly t: number;
-  readonly server: number;
-  readonly zxid: number;
-  /** Any text that is equal for equal trees. */
-  readonly digest: string;
-}
+/** Any text that is equal for equal trees (from the four-letter words `hash` or `mntr`), and so for equal zxids. */
+const Digest = line("digest", { server: Count, zxid: S.Number, digest: S.String });
+export type Digest = typeof Digest.Type;
 
-export type CreateMode =
-  | "persistent"
-  | "ephemeral"
-  | "persistentSequential"
-  | "ephemeralSequential"
-  | "container"
-  | "persistentWithTTL"
-  | "persistentSequentialWithTTL";
+/** The last line. `lines` is the total number of lines, including this one. */
+const End = line("end", { lines: Count });
 
-/** The Stat that clients receive. */
-export interface StatRecord {
-  readonly czxid: number;
-  readonly mzxid: number;
-  readonly pzxid: number;
-  readonly ctime: number;
-  readonly mtime: number;
-  readonly version: number;
-  readonly cversion: number;
-  readonly aversion: number;
-  /** As by formatSessionId; "0x0" if there is none. */
-  readonly ephemeralOwner: string;
-  readonly dataLength: number;
-  readonly numChildren: number;
-}
-
-export interface AclRecord {
-  readonly perms: number;
-  readonly scheme: string;
-  readonly id: string;
-}
-
-export type SubOperation =
-  | { readonly op: "create"; readonly args: CreateArgs }
-  | { readonly op: "delete"; readonly args: VersionArgs }
-  | { readonly op: "setData"; readonly args: SetDataArgs }
-  | { readonly op: "check"; readonly args: VersionArgs };
-
-export interface CreateArgs {
-  readonly path: string;
-  readonly data: string | null;
-  readonly mode: CreateMode;
-  readonly ttlMs?: number;
-  /** Default: everybody has all permissions. */
-  readonly acl?: readonly AclRecord[];
-}
-/** `version` -1 matches any version. */
-export interface VersionArgs {
-  readonly path: string;
-  readonly version: number;
-}
-export interface SetDataArgs extends VersionArgs {
-  readonly data: string | null;
-}
-export interface SetAclArgs extends VersionArgs {
-  readonly acl: readonly AclRecord[];
-}
-/** `watch`: a watch is set if the reply is a success, or NONODE for `exists`. */
-export interface ReadArgs {
-  readonly path: string;
-  readonly watch?: boolean;
-}
-
-/** Arguments and successful result of each kind of operation. */
-export type Operation =
-  | {
-      readonly op: "create";
-      readonly args: CreateArgs;
-      readonly res: { readonly path: string; readonly stat?: StatRecord };
-    }
-  | { readonly op: "delete"; readonly args: VersionArgs; readonly res: Nothing }
-  | { readonly op: "setData"; readonly args: SetDataArgs; readonly res: { readonly stat: StatRecord } }
-  | { readonly op: "setACL"; readonly args: SetAclArgs; readonly res: { readonly stat: StatRecord } }
-  | {
-      readonly op: "multi";
-      readonly args: { readonly ops: readonly SubOperation[] };
-      readonly res: { readonly results: readonly SubResult[] };
-    }
-  | {
-      readonly op: "getData";
-      readonly args: ReadArgs;
-      readonly res: { readonly data: string | null; readonly stat: StatRecord };
-    }
-  | { readonly op: "exists"; readonly args: ReadArgs; readonly res: { readonly stat: StatRecord } }
-  | {
-      readonly op: "getChildren";
-      readonly args: ReadArgs;
-      readonly res: { readonly children: readonly string[]; readonly stat?: StatRecord };
-    }
-  | {
-      readonly op: "getACL";
-      readonly args: ReadArgs;
-      readonly res: { readonly acl: readonly AclRecord[]; readonly stat: StatRecord };
-    }
-  | { readonly op: "sync"; readonly args: ReadArgs; readonly res: Nothing }
-  | {
-      readonly op: "addWatch";
-      readonly args: { readonly path: string; readonly mode: "persistent" | "persistentRecursive" };
-      readonly res: Nothing;
-    }
-  | {
-      readonly op: "removeWatches";
-      readonly args: { readonly path: string; readonly type: "children" | "data" | "any" };
-      readonly res: Nothing;
-    }
-  /** Sent by the client library after a reconnect (setWatches, setWatches2) to set all its watches again. */
-  | { readonly op: "setWatches"; readonly args: { readonly relativeZxid?: number }; readonly res: Nothing }
-  | { readonly op: "closeSession"; readonly args: Nothing; readonly res: Nothing };
-
-export type Nothing = Readonly<Record<string, never>>;
-export type Arguments = Operation["args"];
-export type Result = Operation["res"];
-
-/** In the order of the ops. A setData has a stat; a create has one only from some servers. */
-export interface SubResult {
-  readonly path?: string;
-  readonly stat?: StatRecord;
-}
+export const Line = S.Union(
+  Header,
+  Invoke,
+  Ok,
+  Fail,
+  Info,
+  WatchEvent,
+  Connection,
+  Fault,
+  ServerLine,
+  Phase,
+  Digest,
+  End,
+).annotations({ identifier: "a line of a history" });
+export type Line = typeof Line.Type;

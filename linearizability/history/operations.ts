@@ -3,9 +3,8 @@
  * column is fast. Everything else in a history consists of objects (history.ts). `read-history.ts` fills the columns;
  * both checkers read them.
  */
-import type { Arguments, CreateMode, Operation, Result, StatRecord, SubOperation, SubResult } from "./format.ts";
-
-export type OpName = Operation["op"];
+import type { Arguments, CreateMode, Result, StatRecord, SubOperation, SubResult } from "./format.ts";
+import { MODES, type OpName } from "./format.ts";
 
 /** Values of `Operations.op`. Those up to closeSession are writes, the following ones up to getACL are reads. */
 export const OPS = [
@@ -52,16 +51,6 @@ export function isRead(op: number): boolean {
 
 /** Result of an operation. `info`: unknown, or there is no completion. */
 export const Outcome = { info: 0, ok: 1, fail: 2 } as const;
-
-export const MODES = [
-  "persistent",
-  "ephemeral",
-  "persistentSequential",
-  "ephemeralSequential",
-  "container",
-  "persistentWithTTL",
-  "persistentSequentialWithTTL",
-] as const satisfies readonly CreateMode[];
 
 /** Data that does not fit into a column: multi, lists of children, ACLs, kinds of watches. */
 export interface Extra {
@@ -173,29 +162,21 @@ export class Operations {
   /** Adds an operation that was requested. Returns its index. */
   add(op: number, args: Arguments): number {
     const given = args as Partial<AllArguments>;
-    const mode = given.mode === undefined || op !== Op.create ? 0 : MODES.indexOf(given.mode as CreateMode);
-    const i = this.addPlain(op, given.path ?? "", given.data ?? null, given.version ?? -1, mode, given.watch === true);
-    this.extra[i] = extraOf(op, given);
-    return i;
-  }
-
-  /** Adds an operation without other arguments. `mode`: index into MODES. */
-  addPlain(op: number, path: string, data: string | null, version: number, mode: number, watch: boolean): number {
     if (this.count === this.capacity) this.#grow(this.capacity * 2);
     const i = this.count++;
     this.op[i] = op;
-    this.version[i] = version;
-    this.mode[i] = mode;
-    this.watch[i] = watch ? 1 : 0;
+    this.version[i] = given.version ?? -1;
+    this.mode[i] = op === Op.create ? MODES.indexOf(given.mode as CreateMode) : 0;
+    this.watch[i] = given.watch ? 1 : 0;
     this.completed[i] = Number.POSITIVE_INFINITY;
     this.completeLine[i] = -1;
     this.zxid[i] = -1;
     this.stat[i] = -1;
-    this.path.push(path);
+    this.path.push(given.path ?? "");
     this.created.push(null);
-    this.data.push(data);
+    this.data.push(given.data ?? null);
     this.err.push("");
-    this.extra.push(NOTHING);
+    this.extra.push(extraOf(op, given));
     return i;
   }
 
@@ -207,7 +188,7 @@ export class Operations {
     if (stat !== undefined) {
       const row = STAT_FIELDS.map((field) => (field === "ephemeralOwner" ? 0 : stat[field]));
       row[OWNER_AT] = this.sessions.index(stat.ephemeralOwner);
-      this.answerStat(i, row);
+      this.#answerStat(i, row);
     }
     if (children !== undefined) this.extra[i] = { children };
     if (acl !== undefined) this.extra[i] = { acl };
@@ -230,7 +211,7 @@ export class Operations {
   }
 
   /** `values`: in the order of STAT_FIELDS, with the owner as an index into `sessions`. */
-  answerStat(i: number, values: ArrayLike<number>): void {
+  #answerStat(i: number, values: ArrayLike<number>): void {
     const row = this.statCount++;
     const at = row * STAT_WIDTH;
     if (at + STAT_WIDTH > this.stats.length) {

@@ -1,65 +1,37 @@
 /** Reads the lines of a history (format.ts) into columns. An invalid line causes an error with its number. */
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { OperatingError } from "../../src/common/errors.ts";
-import { type Completion, HISTORY_FORMAT, HISTORY_VERSION, type Line, type Where } from "./format.ts";
+import { statSync } from "node:fs";
+import { decodeJson, decodeValue, readLines } from "../../src/cli/json-files.ts";
+import { FileFormatError } from "../../src/common/errors.ts";
+import { type Completion, Header, type Invoke, Line, resultSchema, type Where } from "./format.ts";
 import type { History, Noted } from "./history.ts";
-import { LineReader } from "./line-reader.ts";
-import { Op, Operations, Outcome } from "./operations.ts";
+import { OPS, Op, Operations, Outcome } from "./operations.ts";
 
-/**
- * - NOT_JSON, NOT_A_HISTORY, BAD_LINE: a file of another kind, or a faulty writer.
- * - NO_INVOKE: a completion without a request, or a second completion. ID_USED_TWICE: two operations in progress have
- *   the same id.
- */
-export class HistoryError extends OperatingError<
-  "NOT_JSON" | "NOT_A_HISTORY" | "BAD_LINE" | "NO_INVOKE" | "ID_USED_TWICE"
-> {}
-
-const CHUNK_BYTES = 1 << 18;
-const LINE_FEED = 0x0a;
 /**
  * Minimum size of an operation's two lines, to estimate the number of operations: columns that are large enough from
  * the start need not be copied, and unused memory costs nothing.
  */
 const LEAST_BYTES = 300;
 
-/** Throws HistoryError, and errors of the file system. */
-export function readHistoryFile(path: string): History {
-  const file = openSync(path, "r");
-  const builder = new HistoryBuilder(Math.ceil(fstatSync(file).size / LEAST_BYTES));
-  try {
-    let chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    let kept = 0;
-    for (;;) {
-      const read = readSync(file, chunk, kept, chunk.length - kept, null);
-      if (read === 0) break;
-      const length = kept + read;
-      const end = chunk.subarray(0, length).lastIndexOf(LINE_FEED) + 1;
-      builder.lines(chunk.subarray(0, end));
-      kept = length - end;
-      // The line is longer than the chunk, which must be enlarged.
-      const rest = kept === chunk.length ? Buffer.allocUnsafe(2 * kept) : chunk;
-      chunk.copy(rest, 0, end, length);
-      chunk = rest;
-    }
-    // A last line without a line feed was truncated while it was written. It is ignored, and the `end` line is missing
-    // too.
-  } finally {
-    closeSync(file);
+/** A torn last line is ignored; the `end` line is then missing too. Throws FileFormatError and file system errors. */
+export function readHistoryFile(file: string): History {
+  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / LEAST_BYTES));
+  let number = 0;
+  for (const text of readLines(file, { dropTorn: true })) {
+    builder.line(++number === 1 ? decodeJson(Header, text, file, number) : decodeJson(Line, text, file, number));
   }
   return builder.finish();
 }
 
 /** Builds a history from lines in memory. */
 export function historyOf(lines: Iterable<Line>): History {
-  const builder = new HistoryBuilder();
+  const builder = new HistoryBuilder("history");
   for (const line of lines) builder.line(line);
   return builder.finish();
 }
 
 class HistoryBuilder {
   readonly #operations: Operations;
-  readonly #reader: LineReader;
+  readonly #file: string;
   readonly #events: History["events"][number][] = [];
   readonly #connections: History["connections"][number][] = [];
   readonly #faults: History["faults"][number][] = [];
@@ -74,55 +46,25 @@ class HistoryBuilder {
   #ending: History["ending"] = "cut off";
 
   /** `expected`: upper estimate of the number of operations. */
-  constructor(expected = 0) {
+  constructor(file: string, expected = 0) {
+    this.#file = file;
     this.#operations = new Operations(Math.max(1024, expected));
-    this.#reader = new LineReader(this.#operations.sessions);
-  }
-
-  /** `bytes` contains only complete lines. */
-  lines(bytes: Buffer): void {
-    for (let from = 0; from < bytes.length; ) {
-      const next = this.#lines === 0 ? -1 : this.#reader.read(bytes, from);
-      if (next >= 0) {
-        this.#usual(this.#reader);
-        from = next;
-      } else {
-        const end = bytes.indexOf(LINE_FEED, from);
-        this.text(bytes.toString("utf8", from, end));
-        from = end + 1;
-      }
-    }
-  }
-
-  text(text: string): void {
-    let line: Line;
-    try {
-      line = JSON.parse(text) as Line;
-    } catch (error) {
-      throw new HistoryError({ code: "NOT_JSON", line: this.#lines + 1, text: text.slice(0, 80) }, { cause: error });
-    }
-    this.line(line);
   }
 
   line(line: Line): void {
     const at = this.#lines++;
-    if (at === 0 && (line.kind !== "header" || line.format !== HISTORY_FORMAT || line.version !== HISTORY_VERSION)) {
-      throw new HistoryError({ code: "NOT_A_HISTORY", line: 1, wanted: `${HISTORY_FORMAT} ${HISTORY_VERSION}` });
-    }
     this.#ending = "cut off";
     if (line.kind !== "header") this.#endedAt = line.t;
     switch (line.kind) {
       case "header":
         this.#startedAt = line.startedAt;
         return;
-      case "invoke": {
-        const op = Op[line.op];
-        if (op === undefined || typeof line.args !== "object") throw this.#error("BAD_LINE", { op: line.op });
-        return this.#invoked(line, this.#operations.add(op, line.args), at);
-      }
+      case "invoke":
+        return this.#invoked(line, at);
       case "ok": {
         const i = this.#complete(line, Outcome.ok, at);
-        this.#operations.answer(i, line.res);
+        const schema = resultSchema(OPS[this.#operations.op[i]!]!);
+        this.#operations.answer(i, decodeValue(schema, line, this.#file, this.#lines).res);
         return;
       }
       case "fail": {
@@ -135,7 +77,8 @@ class HistoryBuilder {
       }
       case "info": {
         const i = this.#complete(line, Outcome.info, at);
-        this.#gaveUp(i);
+        this.#operations.completed[i] = Number.POSITIVE_INFINITY;
+        this.#operations.zxid[i] = -1;
         this.#operations.err[i] = line.err;
         return;
       }
@@ -160,32 +103,7 @@ class HistoryBuilder {
       case "end":
         this.#ending = line.lines === this.#lines ? "whole" : "lines missing";
         return;
-      default:
-        throw this.#error("BAD_LINE", { kind: (line as { kind?: unknown }).kind });
     }
-  }
-
-  /** A line of an operation that was parsed without creating an object. */
-  #usual(line: LineReader): void {
-    const at = this.#lines++;
-    const operations = this.#operations;
-    this.#ending = "cut off";
-    this.#endedAt = line.t;
-    if (line.outcome === null) {
-      const { op, path, data, version, mode, watch } = line;
-      return this.#invoked(line, operations.addPlain(op, path, data ?? null, version, mode, watch), at);
-    }
-    const i = this.#complete(line, line.outcome, at);
-    if (line.outcome !== Outcome.ok) {
-      if (line.outcome === Outcome.info) this.#gaveUp(i);
-      operations.err[i] = line.err;
-      return;
-    }
-    const { created, data, hasStat, children } = line;
-    if (created !== null) operations.created[i] = created;
-    if (data !== undefined) operations.data[i] = data;
-    if (hasStat) operations.answerStat(i, line.stat);
-    if (children !== null) operations.extra[i] = { children };
   }
 
   finish(): History {
@@ -204,13 +122,10 @@ class HistoryBuilder {
     };
   }
 
-  #invoked(
-    line: Where & { readonly id: number; readonly t: number; readonly xid: number },
-    i: number,
-    at: number,
-  ): void {
-    if (this.#open.has(line.id)) throw this.#error("ID_USED_TWICE", { id: line.id });
+  #invoked(line: Invoke, at: number): void {
+    if (this.#open.has(line.id)) throw this.#wrongId(`another operation in progress has the id ${line.id}`);
     const operations = this.#operations;
+    const i = operations.add(Op[line.op], line.args);
     this.#open.set(line.id, i);
     operations.id[i] = line.id;
     operations.invoked[i] = line.t;
@@ -219,14 +134,9 @@ class HistoryBuilder {
     operations.xid[i] = line.xid;
   }
 
-  #gaveUp(i: number): void {
-    this.#operations.completed[i] = Number.POSITIVE_INFINITY;
-    this.#operations.zxid[i] = -1;
-  }
-
   #complete(line: Completion, outcome: number, at: number): number {
     const i = this.#open.get(line.id);
-    if (i === undefined) throw this.#error("NO_INVOKE", { id: line.id });
+    if (i === undefined) throw this.#wrongId(`no operation in progress has the id ${line.id}`);
     const operations = this.#operations;
     this.#open.delete(line.id);
     operations.outcome[i] = outcome;
@@ -247,8 +157,8 @@ class HistoryBuilder {
     operations.server[i] = server;
   }
 
-  #error(code: HistoryError["code"], facts: object): HistoryError {
-    return new HistoryError({ code, line: this.#lines, ...facts });
+  #wrongId(problem: string): FileFormatError {
+    return new FileFormatError(this.#file, this.#lines, "id", problem);
   }
 }
 

@@ -1,11 +1,20 @@
 /** Finds a run and the files in its folder (format.ts). */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { OperatingError } from "../../src/common/errors.ts";
-import { HISTORY_FILE, MANIFEST_FILE, REPORT_FOLDER, type RunManifest, serverFolder } from "./format.ts";
+import {
+  FileSizes,
+  HISTORY_FILE,
+  MANIFEST_FILE,
+  REPORT_FOLDER,
+  RunManifest,
+  SIZES_FILE,
+  serverFolder,
+} from "./format.ts";
 
-/** NO_RUN: the path does not exist. NO_HISTORY: the folder has no history. BAD_MANIFEST: run.json is invalid. */
-export class RunError extends OperatingError<"NO_RUN" | "NO_HISTORY" | "BAD_MANIFEST"> {}
+/** NO_RUN: the path does not exist. NO_HISTORY: the folder has no history. */
+export class RunError extends OperatingError<"NO_RUN" | "NO_HISTORY"> {}
 
 export interface RunFolder {
   /** null if there is only a history without a run folder. */
@@ -29,7 +38,7 @@ const BARE: Omit<RunManifest, "name"> = {
   floors: {},
 };
 
-/** `path`: a run folder or a history file. Throws RunError. */
+/** `path`: a run folder or a history file. Throws RunError and FileFormatError. */
 export function openRun(path: string): RunFolder {
   if (!existsSync(path)) throw new RunError({ code: "NO_RUN", path });
   if (!statSync(path).isDirectory()) {
@@ -60,12 +69,42 @@ export function reportPath(folder: string): string {
 }
 
 function readManifest(file: string, name: string): RunManifest {
-  if (!existsSync(file)) return { ...BARE, name };
-  try {
-    const manifest = JSON.parse(readFileSync(file, "utf8")) as RunManifest;
-    if (manifest.format !== BARE.format || !Array.isArray(manifest.servers)) throw new TypeError("it is no manifest");
-    return manifest;
-  } catch (error) {
-    throw new RunError({ code: "BAD_MANIFEST", file, message: String(error) }, { cause: error });
+  return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE, name };
+}
+
+// Lists the logs and snapshots at the end of a run, in order to detect an incomplete copy of the run folder.
+
+const IS_EVIDENCE = /^(log|snapshot)\./;
+
+export function recordLeftFiles(folder: string, servers: readonly number[]): void {
+  const sizes = Object.fromEntries(servers.flatMap((id) => filesBelow(folder, serverPath(folder, id))));
+  writeJsonFile(FileSizes, join(folder, SIZES_FILE), sizes, 1);
+}
+
+/** A sentence about missing files; null if there are none. */
+export function missingFiles(folder: string, { servers }: RunManifest): string | null {
+  const file = join(folder, SIZES_FILE);
+  if (!existsSync(file)) {
+    // Older runs and those of other tools do not have a list.
+    const without = servers.filter((id) => filesBelow(folder, serverPath(folder, id)).length === 0);
+    return without.length === 0 ? null : `There is neither log nor snapshot of server ${without.join(", ")}.`;
   }
+  const sizes = readJsonFile(FileSizes, file);
+  const missing = Object.entries(sizes).filter(([path, size]) => {
+    const left = join(folder, path);
+    return !existsSync(left) || statSync(left).size < size;
+  });
+  const [first] = missing;
+  if (first === undefined) return null;
+  const others = missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${Object.keys(sizes).length}`;
+  return `Files that the servers had left are missing, or shorter than they were: ${first[0]}${others}.`;
+}
+
+function filesBelow(folder: string, directory: string): [path: string, size: number][] {
+  if (!existsSync(directory)) return [];
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory()) return filesBelow(folder, path);
+    return IS_EVIDENCE.test(entry.name) ? [[relative(folder, path), statSync(path).size]] : [];
+  });
 }

@@ -1,7 +1,7 @@
 /** Converts a history in memory back to lines, so that a part of it can be saved and judged separately. */
-import { HISTORY_FORMAT, HISTORY_VERSION, type Line } from "../history/format.ts";
+import { HISTORY_FORMAT, HISTORY_VERSION, type Line, MODES } from "../history/format.ts";
 import type { History } from "../history/history.ts";
-import { MODES, OPS, Op, Outcome } from "../history/operations.ts";
+import { OPS, Op, Outcome } from "../history/operations.ts";
 
 export function historyLines(history: History): Line[] {
   const { operations, events, connections, startedAt, endedAt } = history;

@@ -1,8 +1,9 @@
 /** `npm run faults`: injects faults into ensembles of real processes and records what clients see. */
-import { writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import { command, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { Recorder } from "./recorder.ts";
@@ -58,10 +59,8 @@ async function one(plan: RunPlan, out: string, title: string, signal: AbortSigna
     return EXIT.interrupted;
   }
   const reached = tally.reached();
-  writeFileSync(
-    join(directory, "summary.json"),
-    `${JSON.stringify({ command: plan.command, counts, reached, findings, missing, skipped }, null, 2)}\n`,
-  );
+  const record = { command: plan.command, counts, reached, findings, missing, skipped };
+  writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), record);
   process.stdout.write(`${summary(result)}\n`);
   if (findings.length > 0) return EXIT.found;
   return missing.length > 0 ? EXIT.invalid : EXIT.fine;

@@ -1,13 +1,14 @@
 /** One run: starts an ensemble, applies load, injects faults, and writes the run folder. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { apacheVersion } from "../cluster/installed.ts";
 import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
-import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, type RunManifest, type ServerLine } from "../history/format.ts";
-import { recordLeftFiles } from "../history/left-files.ts";
+import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest, type ServerLine } from "../history/format.ts";
+import { recordLeftFiles } from "../history/run-folder.ts";
 import { everything } from "../nemeses/everything.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { Field, type Nemesis } from "../nemeses/nemesis.ts";
@@ -60,7 +61,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   for (const one of skipped) say(`skipped: ${one}`);
   const workloads = WORKLOADS.filter(({ name }) => plan.workloads.includes(name));
   const settings: Settings = Object.assign({}, ...[...workloads, ...nemeses].map((one) => one.settings ?? {}));
-  writeFileSync(join(directory, MANIFEST_FILE), `${JSON.stringify(manifest(options, settings), null, 2)}\n`);
+  writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, settings));
   const recorder = new Recorder(join(directory, HISTORY_FILE));
   for (const [index, detail] of skipped.entries()) {
     const nemesis = detail.slice(0, detail.indexOf(":"));

@@ -6,6 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { charts } from "../../spec/charts.ts";
 import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { LiveCoverage, summed } from "../checker/chart-coverage.ts";
 import type { Check, Mutant } from "../checker/check.ts";
@@ -13,6 +14,7 @@ import { explore, type Progress } from "../checker/explorer.ts";
 import type { FiredCounts, Model } from "../checker/model.ts";
 import { printTrace } from "../checker/print-trace.ts";
 import { randomWalks } from "../checker/random-walk.ts";
+import { ReplayFile } from "../checker/replay-file.schema.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
 import { type MutantResult, runMutants } from "../checker/run-mutants.ts";
 import { sequenceDiagramHtml } from "../checker/sequence-diagram.ts";
@@ -154,7 +156,7 @@ function show(model: Model<unknown>, violation: Counterexample, title: string, d
   writeFileSync(`${file}.html`, sequenceDiagramHtml(model, violation.trace, { title, subtitle }));
   const actions = violation.trace.slice(1).map(({ action }) => model.storyboard.describe(action as number).text);
   const { property, kind, ordinals } = violation;
-  writeFileSync(`${file}.json`, `${JSON.stringify({ check: title, property, kind, ordinals, actions }, null, 2)}\n`);
+  writeJsonFile(ReplayFile, `${file}.json`, { check: title, property, kind, ordinals, actions });
   print(`  written: ${file}.html, ${file}.json`);
 }
 

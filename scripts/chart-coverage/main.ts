@@ -1,9 +1,10 @@
 /** `npm run tool -- chart-coverage`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
-import { writeFileSync } from "node:fs";
+
 import { join } from "node:path";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatRow } from "../../src/cli/table.ts";
-import { COVERAGE_SOURCES, type CoverageData } from "../diagrams/coverage.ts";
+import { COVERAGE_SOURCES, CoverageData } from "../diagrams/coverage.ts";
 import { COVERAGE_FILE } from "../diagrams/files.ts";
 import { measure } from "./measure.ts";
 import { UNFIRED } from "./uncovered-transitions.ts";
@@ -34,9 +35,8 @@ await runTool(command, async () => {
     walkRounds: 40,
     told: say,
   });
-  const data: CoverageData = { charts, unfired: UNFIRED };
   const file = join("docs/charts", COVERAGE_FILE);
-  writeFileSync(file, `${JSON.stringify(data, null, 1)}\n`);
+  writeJsonFile(CoverageData, file, { charts, unfired: UNFIRED }, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);

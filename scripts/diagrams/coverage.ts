@@ -2,6 +2,7 @@
  * Marks for transitions that checks have or have not taken (`npm run tool -- chart-coverage`). Without the data file, diagrams
  * have no marks. Keys are "path EVENT#index", as in chart-model.ts.
  */
+import * as S from "effect/Schema";
 
 /**
  * run: in a simulated ensemble of production servers, from its trace. path: in a generated test of a real object
@@ -23,11 +24,15 @@ export interface Coverage {
   taken(key: string): readonly CoverageSource[] | undefined;
 }
 
-export interface CoverageData {
-  readonly charts: Readonly<Record<string, Readonly<Record<string, readonly CoverageSource[]>>>>;
-  /** Chart → transition that nothing takes → reason. */
-  readonly unfired: Readonly<Record<string, Readonly<Record<string, string>>>>;
-}
+const byChartAndTransition = <A>(value: S.Schema<A>) =>
+  S.Record({ key: S.String, value: S.Record({ key: S.String, value }) });
+
+export const CoverageData = S.Struct({
+  charts: byChartAndTransition(S.Array(S.Literal(...COVERAGE_SOURCES))),
+  /** The reasons why nothing takes a transition. */
+  unfired: byChartAndTransition(S.String),
+});
+export type CoverageData = typeof CoverageData.Type;
 
 export const NO_COVERAGE: Coverage = { taken: () => undefined };
 export const NO_COVERAGE_DATA: CoverageData = { charts: {}, unfired: {} };

@@ -2,11 +2,12 @@
  * The generated files: one SVG per figure, and a page with all of them. The output depends only on the charts and the
  * coverage data.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { charts } from "../../spec/charts.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
 import { drawnChart } from "./chart-model.ts";
-import { type CoverageData, coverageOf, NO_COVERAGE, NO_COVERAGE_DATA } from "./coverage.ts";
+import { CoverageData, coverageOf, NO_COVERAGE, NO_COVERAGE_DATA } from "./coverage.ts";
 import { drawMachine, type Picture } from "./draw.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { type DrawnEntry, page } from "./page.ts";
@@ -46,5 +47,5 @@ export async function drawnFiles(directory: string): Promise<DrawnFiles> {
 }
 
 function readCoverage(file: string): CoverageData {
-  return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as CoverageData) : NO_COVERAGE_DATA;
+  return existsSync(file) ? readJsonFile(CoverageData, file) : NO_COVERAGE_DATA;
 }

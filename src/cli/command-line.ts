@@ -5,6 +5,7 @@
 
 import { parseArgs } from "node:util";
 import { Command, CommanderError, InvalidArgumentError, type OptionValues } from "@commander-js/extra-typings";
+import { FileFormatError } from "../common/errors.ts";
 
 /** Wrong usage that the declaration of the options cannot express; the message is a full sentence. */
 export class UsageError extends Error {
@@ -40,7 +41,7 @@ export function setMain<Args extends unknown[], Options extends OptionValues>(
   });
 }
 
-/** Parses the arguments, runs the command and sets `process.exitCode`. Errors other than wrong usage are thrown. */
+/** Parses the arguments, runs the command and sets `process.exitCode`. Wrong usage and damaged files are reported. */
 export async function execute<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
   args: readonly string[],
@@ -49,6 +50,7 @@ export async function execute<Args extends unknown[], Options extends OptionValu
     await command.parseAsync(args, { from: "user" });
   } catch (error) {
     if (error instanceof UsageError) process.stderr.write(`${error.message}\n`);
+    else if (error instanceof FileFormatError) process.stderr.write(`${error.message}\n`);
     else if (!(error instanceof CommanderError)) throw error;
     // commander also throws after it has printed the help that was asked for.
     process.exitCode = error instanceof CommanderError && error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;

@@ -2,7 +2,9 @@
  * Determines which entries of a partition depend on each other. This avoids most of the search: independent entries can
  * be ordered either way, and among lost writes with the same effect only their number matters.
  */
-import { MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
+
+import { MODES } from "../../history/format.ts";
+import { Op, type Operations, Outcome } from "../../history/operations.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
 import type { Entry } from "./wgl.ts";
 import type { Step } from "./znode-model.ts";

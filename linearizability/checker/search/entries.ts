@@ -7,8 +7,10 @@
  *   their own session,
  *   not to real time in other sessions (ordered sequential consistency, which is what ZooKeeper guarantees).
  */
+
+import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { isRead, isWrite, MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type Bound, bind, UNBOUND } from "./dependencies.ts";
 import type { Partition } from "./partitions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";

@@ -8,8 +8,9 @@
  * statements for each child's partition: the child exists, or it does not.
  */
 import type { SubOperation } from "../../history/format.ts";
+import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { Op, type Operations, Outcome } from "../../history/operations.ts";
 
 export interface Partition {
   /** The shortest of its paths. */

@@ -1,5 +1,7 @@
 /** Finds unanswered writes that certainly took effect, because their unique value was read. */
-import { MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
+
+import { MODES } from "../../history/format.ts";
+import { Op, type Operations, Outcome } from "../../history/operations.ts";
 import { isSequential } from "./partitions.ts";
 
 /**

@@ -4,7 +4,8 @@
  * this rule, the search would notice a premature update only much later, after trying all orders in between.
  */
 import type { SubOperation } from "../../history/format.ts";
-import { isRead, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import { MODES } from "../../history/format.ts";
+import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { isEphemeral, isSequential } from "./partitions.ts";
 import type { Step } from "./znode-model.ts";
 

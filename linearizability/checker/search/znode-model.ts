@@ -4,7 +4,8 @@
  * the programmer's guide and shares no code with the witness and its reference tree.
  */
 import type { SubOperation } from "../../history/format.ts";
-import { isWrite, MODES, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import { MODES } from "../../history/format.ts";
+import { isWrite, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import type { Problem } from "./entries.ts";
 import { LostVersions } from "./lost-versions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";

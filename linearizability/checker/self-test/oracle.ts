@@ -8,8 +8,9 @@
  * later time, or never.
  */
 import type { SubOperation, SubResult } from "../../history/format.ts";
+import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { isWrite, MODES, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 
 /** Whether some order explains all answers. `only`: the operations to consider. */
 export function hasOrder(history: History, only?: readonly number[]): boolean {

@@ -1,6 +1,7 @@
 /** The changes of each znode by a write, derived from its request and answer. Used in black-box mode. */
 import type { SubOperation } from "../../history/format.ts";
-import { MODES, Op, type Operations, Outcome, STAT_WIDTH } from "../../history/operations.ts";
+import { MODES } from "../../history/format.ts";
+import { Op, type Operations, Outcome, STAT_WIDTH } from "../../history/operations.ts";
 
 export interface Effect {
   readonly op: number;

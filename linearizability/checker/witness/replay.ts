@@ -13,8 +13,9 @@ import { formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { Outcome as Ended, MODES, Op, STAT_WIDTH } from "../../history/operations.ts";
+import { Outcome as Ended, Op, STAT_WIDTH } from "../../history/operations.ts";
 import { describeDifference, quote } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { BlindReplay } from "./blind-replay.ts";

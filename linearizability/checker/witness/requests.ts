@@ -4,7 +4,8 @@ import type { Acl } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SubTxn, Txn, TxnBody } from "../../../src/common/protocol/txn.ts";
 import type { CreateMode as ModeName, SubOperation } from "../../history/format.ts";
-import { MODES, Op, type Operations } from "../../history/operations.ts";
+import { MODES } from "../../history/format.ts";
+import { Op, type Operations } from "../../history/operations.ts";
 
 const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 

@@ -4,8 +4,9 @@
  */
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { MODES, Op, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, STAT_WIDTH } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
 import { type PathEvent, storyOf } from "./path-history.ts";

@@ -5,7 +5,7 @@ import { ELECTION_CHECKS } from "../../models/election/election-checks.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import { ELECTION_MUTANTS } from "../../mutants/election-mutants.ts";
 import { ElectionReplay } from "./election-replay.ts";
-import { parseReplayFile, replayFile, replayLines, shows } from "./replay-file.ts";
+import { replayFile, replayLines, shows } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
@@ -33,7 +33,7 @@ const TRACED = ELECTION_MUTANTS.filter(({ killer }) => !/^E[67]/.test(killer));
 test.each(TRACED)("$name: real election roles do not follow the mutant's trace", async (mutant) => {
   const { counterexample } = await runMutant(mutant);
   const { property, kind, ordinals } = counterexample!;
-  const file = parseReplayFile(JSON.stringify({ check: `${mutant.name} ${property}`, property, kind, ordinals }));
+  const file = { check: `${mutant.name} ${property}`, property, kind, ordinals };
   const replayed = await replayFile(file);
   expect(shows(replayed), replayLines(replayed).join("\n")).toBe(false);
   expect(replayed.steps.at(-1)?.differences).not.toEqual([]);

@@ -1,8 +1,10 @@
 /** `npm run tool -- replay`: executes a counterexample step by step on real servers. */
-import { readFileSync } from "node:fs";
+
 import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
+import { readJsonFile } from "../../../src/cli/json-files.ts";
+import { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { ReplayError } from "./replay-error.ts";
-import { parseReplayFile, replayFile, replayLines, shows } from "./replay-file.ts";
+import { replayFile, replayLines, shows } from "./replay-file.ts";
 
 const command = commandLine(
   "npm run tool -- replay",
@@ -18,7 +20,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 async function main(files: readonly string[]): Promise<number> {
   let found = false;
   for (const file of files) {
-    const replayed = await replayFile(parseReplayFile(readFileSync(file, "utf8")));
+    const replayed = await replayFile(readJsonFile(ReplayFile, file));
     for (const line of replayLines(replayed)) say(line);
     found = found || shows(replayed);
   }

@@ -2,6 +2,7 @@
 
 import { formatRow } from "../../../src/cli/table.ts";
 import type { Model } from "../../checker/model.ts";
+import type { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import type { JoinedModel } from "../../models/joined/joined-model.ts";
@@ -12,28 +13,11 @@ import { ReplayError } from "./replay-error.ts";
 import { SessionReplay } from "./session-replay.ts";
 import { type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
-export interface ReplayFile {
-  /** Name of a check or of a mutant, and the violated property. */
-  readonly check: string;
-  readonly property: string;
-  readonly kind: string;
-  /** The index of the successor at each step: see checker/trace.ts. */
-  readonly ordinals: readonly number[];
-}
-
 export interface Replayed extends ReplayResult {
   readonly name: string;
   readonly property: string;
   readonly kind: string;
   readonly isMutant: boolean;
-}
-
-export function parseReplayFile(text: string): ReplayFile {
-  const { check, property, kind = "always", ordinals } = JSON.parse(text) as Partial<ReplayFile>;
-  if (typeof check !== "string" || typeof property !== "string" || !Array.isArray(ordinals)) {
-    throw new ReplayError("This is no replay file: it has no check, property and ordinals.");
-  }
-  return { check, property, kind, ordinals };
 }
 
 export async function replayFile({ check: title, property, kind, ordinals }: ReplayFile): Promise<Replayed> {

@@ -10,7 +10,7 @@ import { MC1_SLICE, MC2 } from "../../models/zab/zab-checks.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
 import { MUTANTS } from "../../suite/checks.ts";
 import { ReplayError } from "./replay-error.ts";
-import { parseReplayFile, replayFile, replayLines } from "./replay-file.ts";
+import { replayFile, replayLines } from "./replay-file.ts";
 import { randomTrace } from "./walk.ts";
 import { type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
@@ -59,7 +59,7 @@ describe("a mutant's counterexample", () => {
     const { counterexample } = await runMutant(mutant);
     if (counterexample === null) throw new Error("M04 has survived.");
     const { property, kind, ordinals } = counterexample;
-    const file = parseReplayFile(JSON.stringify({ check: `${mutant.name} ${property}`, property, kind, ordinals }));
+    const file = { check: `${mutant.name} ${property}`, property, kind, ordinals };
     const replayed = await replayFile(file);
     expect(replayed.departedAt).toBe(counterexample.trace.length - 4);
     expect(replayed.steps.at(-1)?.text).toBe("s3 takes NEWLEADER(3) of s1");
@@ -74,6 +74,5 @@ describe("a mutant's counterexample", () => {
     await expect(replayFile({ check: "no such thing", property: "x", kind: "always", ordinals: [0] })).rejects.toThrow(
       ReplayError,
     );
-    expect(() => parseReplayFile("{}")).toThrow(ReplayError);
   });
 });

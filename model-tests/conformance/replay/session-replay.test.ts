@@ -1,11 +1,13 @@
 /** Compares the session models with real clients and servers step by step. */
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { decodeJson } from "../../../src/cli/json-files.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
+import { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type MutantResult, runMutant } from "../../checker/run-mutants.ts";
 import { CLIENT_CHECKS } from "../../models/client-checks.ts";
 import { CLIENTS_GO_ON, type SessionModel } from "../../models/sessions/session-model.ts";
 import { SESSION_MUTANTS } from "../../mutants/session-mutants.ts";
-import { parseReplayFile, replayFile, replayLines } from "./replay-file.ts";
+import { replayFile, replayLines } from "./replay-file.ts";
 import { SessionReplay } from "./session-replay.ts";
 import { randomTrace } from "./walk.ts";
 import type { ReplayResult } from "./zab-replay.ts";
@@ -67,7 +69,7 @@ describe("a mutant's counterexample", () => {
     const mutant = SESSION_MUTANTS.find(({ name }) => name.startsWith("M25")) as (typeof SESSION_MUTANTS)[number];
     const { property, kind, ordinals } = traceOf(await runMutant(mutant));
     const text = JSON.stringify({ check: `${mutant.name} ${property}`, property, kind, ordinals });
-    const lines = replayLines(await replayFile(parseReplayFile(text)));
+    const lines = replayLines(await replayFile(decodeJson(ReplayFile, text, "M25.json", 1)));
     // The write after the close is refused.
     expect(lines.at(-2)).toMatch(/real servers: log: .*1 error"\], not .*1 write \/e"\]/);
     expect(lines.at(-1)).toMatch(/depart from the mutant at step 12/);

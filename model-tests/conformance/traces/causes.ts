@@ -2,8 +2,9 @@
  * Checks that facts have causes: an event of a chart (an epoch is written, a learner has joined) requires a preceding
  * event with exactly the same data. Each cause can be used once.
  */
+
+import type { TracedEvent } from "../../../src/common/telemetry/trace.schema.ts";
 import type { AskedEffect } from "./chart-replay.ts";
-import type { TracedEvent } from "./format.ts";
 
 /** A fact as a string: its type and identifying data. */
 export const factOf = (type: string, ...details: readonly unknown[]): string => `${type} ${details.join(" ")}`.trim();

@@ -1,8 +1,6 @@
-import { Schema } from "effect";
 import { expect, test } from "vitest";
 import { chaos } from "../../simulator/chaos.ts";
 import { checkTraces } from "./check.ts";
-import { TraceLine } from "./format.schema.ts";
 import { TraceRecorder } from "./recorder.ts";
 
 // Crashes, torn writes, partitions, pauses, observers, and snapshots to learners that are far behind. For a longer run,
@@ -14,8 +12,4 @@ test.each([2, 13, 23])("the traces of simulated chaos are accepted: seed %i", { 
   const verdict = checkTraces(sources);
   expect(verdict.violation).toBeNull();
   expect(verdict.lines).toBeGreaterThan(3000);
-
-  const isLine = Schema.is(TraceLine);
-  const strange = sources.flatMap(({ lines }) => [...lines].filter((line) => !isLine(JSON.parse(line))));
-  expect(strange.slice(0, 3), "lines that the schema does not know").toEqual([]);
 });

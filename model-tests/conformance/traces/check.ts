@@ -1,8 +1,10 @@
 /** Checks the traces of one ensemble: each server's lives in sequence, then the messages between servers. */
 
+import { decodeJson } from "../../../src/cli/json-files.ts";
+import { FileFormatError } from "../../../src/common/errors.ts";
+import { TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
 import { Crossing } from "./between-servers.ts";
 import { ReplayCoverage } from "./chart-replay.ts";
-import type { TraceLine } from "./format.ts";
 import { Life } from "./life.ts";
 import { TraceRefused, type Violation } from "./violation.ts";
 
@@ -80,15 +82,13 @@ const COMMITS_OF_RECONFIG: Readonly<Record<string, string>> = {
 
 function parsed(text: string, file: string, at: number): TraceLine {
   try {
-    const line: unknown = JSON.parse(text);
-    if (Array.isArray(line) && typeof line[0] === "number" && typeof line[1] === "string") {
-      if (line[1] === "in" || line[1] === "out") line[3] = COMMITS_OF_RECONFIG[line[3]] ?? line[3];
-      return line as never;
-    }
-  } catch {
-    // Invalid lines are reported below.
+    const line = decodeJson(TraceLine, text, file, at);
+    if (line[1] !== "in" && line[1] !== "out") return line;
+    return [line[0], line[1], line[2], COMMITS_OF_RECONFIG[line[3]] ?? line[3], line[4]];
+  } catch (error) {
+    if (!(error instanceof FileFormatError)) throw error;
+    return refuse("readable", file, at, `${text.slice(0, 200)} (${error.detail})`, "values that its kind can have");
   }
-  return refuse("readable", file, at, text.slice(0, 200), "a JSON array: number, kind, …");
 }
 
 function refuse(rule: "readable" | "numbered", file: string, line: number, found: string, expected: string): never {

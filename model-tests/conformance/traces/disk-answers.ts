@@ -3,8 +3,8 @@
  * its fsync, and an epoch or a snapshot when its synced file has its final name, or when a changed digit was synced.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
 import type { Refuse } from "./durable.ts";
-import type { ServerHeader } from "./format.ts";
 
 interface Asked {
   readonly operation: "disk.write" | "disk.rename";
@@ -24,7 +24,7 @@ export class DiskAnswers {
   readonly #synced = new Set<string>();
   #logged: Zxid = NO_ZXID;
 
-  constructor({ forceSync, logsTxns = true }: Pick<ServerHeader, "forceSync" | "logsTxns">, refuse: Refuse) {
+  constructor({ forceSync, logsTxns = true }: Pick<TraceHeader, "forceSync" | "logsTxns">, refuse: Refuse) {
     this.#forceSync = forceSync;
     this.#logsTxns = logsTxns;
     this.#refuse = refuse;

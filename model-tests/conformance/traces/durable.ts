@@ -2,7 +2,7 @@
  * Tracks the txns that one server has logged, applied and made durable according to its trace, and checks their order.
  */
 import { counterOf, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { ServerHeader } from "./format.ts";
+import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
 import type { Rule } from "./violation.ts";
 
 export type Refuse = (rule: Rule, found: string, expected: string) => never;
@@ -19,7 +19,7 @@ export class Durable {
   readonly #logsTxns: boolean;
   readonly #refuse: Refuse;
 
-  constructor({ logsTxns = true }: Pick<ServerHeader, "logsTxns">, refuse: Refuse) {
+  constructor({ logsTxns = true }: Pick<TraceHeader, "logsTxns">, refuse: Refuse) {
     this.#logsTxns = logsTxns;
     this.#refuse = refuse;
   }

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { startEnsemble } from "../../../linearizability/cluster/ensemble.ts";
+import { readLines } from "../../../src/cli/json-files.ts";
 import { connect } from "../../../src/client/index.ts";
 import { checkTraces } from "./check.ts";
-import { readLines } from "./read-lines.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-trace-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -5,13 +5,13 @@
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { commitPoint, isVoter, votersOf } from "../../../spec/quorum.ts";
 import { formatZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
+import type { TracedEvent, TraceHeader, TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
 import type { Crossing } from "./between-servers.ts";
 import { carried } from "./carried.ts";
 import { Causes, effected, factOf, neededBy } from "./causes.ts";
 import { type AskedEffect, ChartReplay, type ReplayCoverage } from "./chart-replay.ts";
 import { DiskAnswers } from "./disk-answers.ts";
 import { Durable, type Refuse } from "./durable.ts";
-import { machineOf, type ServerHeader, type TracedEvent, type TraceLine } from "./format.ts";
 import { LeaderLink, LearnerLink, type Surroundings } from "./links.ts";
 import { TraceRefused } from "./violation.ts";
 
@@ -33,7 +33,7 @@ export class Life implements Surroundings {
   quorum: QuorumConfig;
   readonly disk: Durable;
   readonly crossing: Crossing;
-  readonly #header: ServerHeader;
+  readonly #header: TraceHeader;
   readonly #answers: DiskAnswers;
   readonly #coverage: ReplayCoverage;
   readonly #charts = new Map<string, ChartReplay>();
@@ -52,7 +52,7 @@ export class Life implements Surroundings {
   file: string;
   line: number;
 
-  constructor(header: ServerHeader, file: string, line: number, coverage: ReplayCoverage, crossing: Crossing) {
+  constructor(header: TraceHeader, file: string, line: number, coverage: ReplayCoverage, crossing: Crossing) {
     this.#header = header;
     this.self = header.self as ServerId;
     this.quorum = header.quorum as unknown as QuorumConfig;
@@ -105,8 +105,6 @@ export class Life implements Surroundings {
       case "server":
       case "end":
         return;
-      default:
-        this.refuse("readable", JSON.stringify(line), "a kind of line that the format has");
     }
   }
 
@@ -437,4 +435,10 @@ export class Life implements Surroundings {
 
 function describe(line: TraceLine): string {
   return line[1] === "step" ? `${line[2]} takes ${line[4].type}` : JSON.stringify(line.slice(1));
+}
+
+/** The chart for a name. */
+function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-handler" | null {
+  if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
+  return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;
 }

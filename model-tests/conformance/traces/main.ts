@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../../src/cli/command-line.ts";
+import { readLines } from "../../../src/cli/json-files.ts";
 import { formatTable } from "../../../src/cli/table.ts";
 import { checkTraces } from "./check.ts";
-import { readLines } from "./read-lines.ts";
 import { formatViolation, RULES } from "./violation.ts";
 
 const command = commandLine(

@@ -1,6 +1,7 @@
 /** Changes recorded traces as a bug would have done: lines are moved, removed, added and modified. */
+
+import type { TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
 import type { TraceSource } from "./check.ts";
-import type { TraceLine } from "./format.ts";
 
 type Is = (line: TraceLine) => boolean;
 

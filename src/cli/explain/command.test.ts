@@ -50,7 +50,7 @@ test.for([
 test("a file with an invalid line is named with its line number", async () => {
   const wrong = file("wrong", `${HEADER}[2,"step",]\n`);
   expect(await explainCommand([wrong])).toBe(2);
-  expect(error).toBe(`${wrong} cannot be read: line 2 is not of a trace\n`);
+  expect(error).toBe(`${wrong}:2: field [2]: invalid JSON\n`);
   expect(await explainCommand([file("empty", "")])).toBe(2);
 });
 

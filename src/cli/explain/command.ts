@@ -3,13 +3,16 @@
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
+import { FileFormatError } from "../../common/errors.ts";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { type Life, LifeReader } from "../../common/incidents/lives.ts";
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
+import { TraceLine } from "../../common/telemetry/trace.schema.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
+import { decodeJson } from "../json-files.ts";
 import { leaderlessOf } from "./leaderless.ts";
 import { joinLogs, LogReader } from "./log-reader.ts";
 
@@ -44,6 +47,7 @@ export async function explainCommand(args: readonly string[]): Promise<number> {
       if (reader instanceof LogReader) logs.push(reader);
       else traced.push(...reader.lives);
     } catch (error) {
+      if (error instanceof FileFormatError) return complain(`${error.message}\n`);
       return complain(`${file} cannot be read: ${(error as Error).message}\n`);
     }
   }
@@ -94,6 +98,9 @@ function writePage(file: string, recording: Recording): string | null {
   }
 }
 
+/** Most of the millions of lines of a trace are about single packets and txns. They are skipped without decoding. */
+const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
+
 /** Recognises a trace or a log by its first line. */
 async function read(file: string): Promise<LifeReader | LogReader> {
   let reader: LifeReader | LogReader | null = null;
@@ -101,12 +108,14 @@ async function read(file: string): Promise<LifeReader | LogReader> {
   for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })) {
     number++;
     reader ??= /^\[\d+,"/.test(line) ? new LifeReader() : new LogReader();
-    try {
-      reader.line(line);
-    } catch (error) {
-      if (reader instanceof LogReader) throw error;
-      // The last line can be incomplete if the server was killed.
-      if (line.endsWith("]")) throw new Error(`line ${number} is not of a trace`);
+    if (reader instanceof LogReader) reader.line(line);
+    else if (!PER_PACKET_LINE.test(line)) {
+      try {
+        reader.line(decodeJson(TraceLine, line, file, number));
+      } catch (error) {
+        // The last line can be incomplete if the server was killed.
+        if (line.endsWith("]")) throw error;
+      }
     }
   }
   if (reader instanceof LogReader && !reader.isLog)

@@ -1,7 +1,8 @@
 /**
  * The history of an ensemble's charts, read from servers' traces. The lab page, the live page and `zoetrope explain`
- * all use it. For the format see src/common/telemetry/tracer.ts.
+ * all use it. For the format see src/common/telemetry/trace.schema.ts.
  */
+import type { TracedEvent, TraceLine } from "../telemetry/trace.schema.ts";
 
 /** One step of one chart. */
 export interface Step {
@@ -12,7 +13,7 @@ export interface Step {
   /** Dotted paths of states; "" before the start. */
   readonly from: string;
   readonly to: string;
-  readonly event: { readonly type: string; readonly [detail: string]: unknown };
+  readonly event: TracedEvent;
 }
 
 export interface ChartState {
@@ -43,15 +44,7 @@ export class ChartHistory {
       if (line.includes('"server"')) this.#servers.delete(server);
       return;
     }
-    const [, kind, chart, from, event, to, atMs] = JSON.parse(line) as [
-      number,
-      string,
-      string,
-      string,
-      Step["event"],
-      string,
-      number,
-    ];
+    const [, kind, chart, from, event, to, atMs] = JSON.parse(line) as TraceLine;
     if (kind === "step") this.step({ atMs, server, chart, from, event, to });
   }
 

@@ -8,6 +8,7 @@ import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
 import { formatReport } from "../../host/logging/report-log.ts";
 import { conditionOf } from "../../web/lab/server-status.ts";
 import { type Action, LabWorld } from "../../web/lab/world.ts";
+import type { TracedEvent } from "../telemetry/trace.schema.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type Cause, type Life, LifeReader } from "./lives.ts";
 import { sentenceOf } from "./sentences.ts";
@@ -101,7 +102,7 @@ describe.for([
       traced: (server, line) => {
         const reader = readers.get(server) ?? new LifeReader();
         readers.set(server, reader);
-        reader.line(line);
+        reader.line(JSON.parse(line));
       },
     });
     const allServe = () => world.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
@@ -141,11 +142,12 @@ describe.for([
 function life(
   server: number,
   voters: readonly number[],
-  ...steps: readonly (readonly [string, object, string, number])[]
+  ...steps: readonly (readonly [string, TracedEvent, string, number])[]
 ) {
   const reader = new LifeReader();
-  reader.line(JSON.stringify([1, "server", { self: server, beganMs: 0, quorum: { voters } }]));
-  for (const [from, event, to, atMs] of steps) reader.line(JSON.stringify([2, "step", "peer", from, event, to, atMs]));
+  const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
+  reader.line([1, "server", { ...header, self: server, beganMs: 0, quorum: { voters } }]);
+  for (const [from, event, to, atMs] of steps) reader.line([2, "step", "peer", from, event, to, atMs]);
   return reader.lives;
 }
 const established = { type: "NEWLEADER_ACKED", from: 2, voter: true };

@@ -2,6 +2,8 @@
  * Reads the lives of servers from their traces (src/common/telemetry/tracer.ts). A life lasts from the start of a process to its
  * end.
  */
+
+import type { TraceLine } from "../telemetry/trace.schema.ts";
 import type { Step } from "./chart-history.ts";
 
 export type Cause =
@@ -48,39 +50,15 @@ export interface Life {
 export class LifeReader {
   readonly lives: Life[] = [];
 
-  line(text: string): void {
-    // Checked before parsing: there may be millions of lines, and most are about single packets and have no time.
-    const kind = kindOf(text);
-    if (kind === "step") this.#step(text);
-    else if (kind === "server") this.#server(text);
-    else if (kind === "end") {
-      const life = this.lives.at(-1);
-      if (life !== undefined) life.stopped = true;
-    }
-  }
-
-  #server(text: string): void {
-    type Header = {
-      readonly self: number;
-      readonly beganMs?: number;
-      readonly quorum: { readonly voters: readonly number[] };
-    };
-    const [, , { self, beganMs = 0, quorum }] = JSON.parse(text) as [number, string, Header];
-    this.lives.push({ server: self, beganMs, voters: quorum.voters, steps: [], stopped: false, brokenOff: "killed" });
-  }
-
-  #step(text: string): void {
+  line(line: TraceLine): void {
     const life = this.lives.at(-1);
-    if (life === undefined) return;
-    type Line = [number, string, string, string, Step["event"], string, number];
-    const [, , chart, from, event, to, atMs] = JSON.parse(text) as Line;
-    if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") return;
-    life.steps.push({ atMs: life.beganMs + atMs, server: life.server, chart, from, to, event });
+    if (line[1] === "server") {
+      const { self, beganMs = 0, quorum } = line[2];
+      this.lives.push({ server: self, beganMs, voters: quorum.voters, steps: [], stopped: false, brokenOff: "killed" });
+    } else if (line[1] === "step" && life !== undefined) {
+      const [, , chart, from, event, to, atMs] = line;
+      if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") return;
+      life.steps.push({ atMs: life.beganMs + atMs, server: life.server, chart, from, to, event });
+    } else if (line[1] === "end" && life !== undefined) life.stopped = true;
   }
-}
-
-/** The second element of the array, without parsing the rest. */
-function kindOf(text: string): string {
-  const start = text.indexOf('"') + 1;
-  return text.slice(start, text.indexOf('"', start));
 }

@@ -6,12 +6,13 @@ import { filmAt, recordingOf } from "./recording.ts";
 /** A server's trace with steps of its peer chart: `[state, ms]`. */
 function traced(server: number, beganMs: number, ...steps: readonly (readonly [string, number])[]): readonly Life[] {
   const reader = new LifeReader();
-  reader.line(JSON.stringify([1, "server", { self: server, beganMs, quorum: { voters: [1, 2, 3] } }]));
+  const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
+  reader.line([1, "server", { ...header, self: server, beganMs, quorum: { voters: [1, 2, 3] } }]);
   let from = "";
   for (const [to, atMs] of steps) {
     const event =
       to === "settling" ? { type: "LEADER_LOST", reason: "the leader closed the connection" } : { type: "E" };
-    reader.line(JSON.stringify([2, "step", "peer", from, event, to, atMs - beganMs]));
+    reader.line([2, "step", "peer", from, event, to, atMs - beganMs]);
     from = to;
   }
   return reader.lives;

@@ -2,11 +2,12 @@
  * Writes a server's trace, which `npm run tool -- traces` replays through the charts: chart steps, relevant packets, and
  * what was logged, applied and persisted. It is off by default; writers hold a `Tracer | null`.
  *
- * A line is a JSON array that begins with its number; see model-tests/conformance/traces/format.schema.ts. Frequent lines are
+ * A line is a JSON array that begins with its number; see trace.schema.ts. Frequent lines are
  * formatted by hand, and payloads are never written: a packet is represented by its type and zxid.
  */
 import type { EventObject } from "xstate";
 import type { Vote, Zxid } from "../../../spec/vocabulary.ts";
+import type { TraceHeader } from "./trace.schema.ts";
 
 export const TRACE_FORMAT = 1;
 
@@ -17,20 +18,6 @@ export const TRACE_FORMAT = 1;
 export interface LinkTrace {
   received(packet: string, zxid: number): void;
   sent(packet: string, zxid: number): void;
-}
-
-export interface TraceHeader {
-  readonly format: typeof TRACE_FORMAT;
-  readonly self: number;
-  readonly standalone: boolean;
-  readonly kind: string;
-  readonly quorum: object;
-  /** false: writes count as durable without fsync. */
-  readonly forceSync: boolean;
-  /** false: the history is only in memory, so steps that would wait for a write continue at once. */
-  readonly logsTxns?: boolean;
-  /** Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers. */
-  readonly beganMs: number;
 }
 
 /**

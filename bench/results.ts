@@ -1,0 +1,163 @@
+/** The formats of the files that `npm run bench` writes: results, comparisons, their history, and the baseline. */
+import { cpus, release } from "node:os";
+import * as S from "effect/Schema";
+
+/** A measured number. JSON has null in place of NaN and Infinity, which result from too few samples. */
+const Quantity = S.transform(S.NullOr(S.Number), S.Number, {
+  decode: (value) => value ?? Number.NaN,
+  encode: (value) => value,
+});
+
+const Machine = S.Struct({
+  cpu: S.String,
+  cores: S.Int,
+  kernel: S.String,
+  node: S.String,
+});
+export type Machine = typeof Machine.Type;
+
+export function thisMachine(): Machine {
+  return {
+    cpu: cpus()[0]?.model ?? "unknown",
+    cores: cpus().length,
+    kernel: release(),
+    node: process.version,
+  };
+}
+
+/** Delays of event loop turns in ms. */
+const Stalls = S.Struct({
+  p999Ms: Quantity,
+  longestMs: Quantity,
+});
+export type Stalls = typeof Stalls.Type;
+
+/** In microseconds. */
+const Percentiles = S.Struct({
+  p50: Quantity,
+  p95: Quantity,
+  p99: Quantity,
+  p999: Quantity,
+  max: Quantity,
+});
+export type Percentiles = typeof Percentiles.Type;
+
+/** Percentage and microseconds. */
+const CurvePoint = S.Tuple(S.Number, Quantity);
+
+const LoadMeasurement = S.Struct({
+  kind: S.Literal("load"),
+  scenario: S.String,
+  system: S.String,
+  operationsPerSecond: Quantity,
+  latency: Percentiles,
+  readLatency: S.NullOr(Percentiles),
+  writeLatency: S.NullOr(Percentiles),
+  curve: S.Array(CurvePoint),
+  /** CPU time per operation in µs: of all servers together, and of each. */
+  cpuMicrosPerOperation: Quantity,
+  cpuMicrosByServer: S.Array(Quantity),
+  /** By server: used share of one core, and resident memory in bytes. */
+  serverCpuShare: S.Array(Quantity),
+  serverMemory: S.Array(Quantity),
+  generatorCpuShare: Quantity,
+  generatorMicrosPerOperation: Quantity,
+  /** Longest delay in ms of the generator in sending requests of a fixed rate. */
+  generatorLateMs: Quantity,
+  /** Requests of a fixed rate that could not be sent because the system was too slow. */
+  dropped: Quantity,
+  /** Stalls of the servers' event loops; null if they cannot be measured. */
+  stalls: S.NullOr(Stalls),
+  chartStepsPer1000: S.NullOr(S.Number),
+  /** Fixed rate in requests per second; null: the next request is sent when one is answered. */
+  offeredPerSecond: S.NullOr(S.Number),
+});
+export type LoadMeasurement = typeof LoadMeasurement.Type;
+
+const Unit = S.Literal("ms", "µs", "s", "bytes", "/s", "×", "");
+export type Unit = typeof Unit.Type;
+
+/** A named result of an event. */
+const Figure = S.Struct({
+  name: S.String,
+  value: Quantity,
+  unit: Unit,
+});
+export type Figure = typeof Figure.Type;
+
+const Timeline = S.Struct({
+  bucketMs: Quantity,
+  fromMs: Quantity,
+  counts: S.Array(Quantity),
+});
+export type Timeline = typeof Timeline.Type;
+
+const EventMeasurement = S.Struct({
+  kind: S.Literal("event"),
+  scenario: S.String,
+  system: S.String,
+  figures: S.Array(Figure),
+  /** Acknowledged writes per time bucket, starting some time before the event. */
+  timeline: S.optionalWith(Timeline, { exact: true }),
+});
+export type EventMeasurement = typeof EventMeasurement.Type;
+
+const Measurement = S.Union(LoadMeasurement, EventMeasurement);
+export type Measurement = typeof Measurement.Type;
+
+const GoalResult = S.Struct({
+  what: S.String,
+  goal: S.String,
+  measured: S.String,
+  /** null if not measured in this run. */
+  met: S.NullOr(S.Boolean),
+});
+export type GoalResult = typeof GoalResult.Type;
+
+/** The file of a run of scenarios. */
+export const BenchResult = S.Struct({
+  date: S.String,
+  machine: Machine,
+  systems: S.Array(S.Struct({ name: S.String, title: S.String })),
+  measurements: S.Array(Measurement),
+  goals: S.Array(GoalResult),
+});
+export type BenchResult = typeof BenchResult.Type;
+
+/** One figure, measured on two revisions. */
+const Change = S.Struct({
+  name: S.String,
+  /** Median cost, such as µs per request. */
+  now: Quantity,
+  before: Quantity,
+  unit: S.Literal("µs", "ms", "bytes"),
+  /** 0.1 means a tenth more than before. */
+  change: Quantity,
+  /** Standard error of the logarithm of the change; not finite if there are too few blocks. */
+  error: Quantity,
+  verdict: S.Literal("slower", "faster", "same", "undecided"),
+});
+export type Change = typeof Change.Type;
+
+/** The file of a comparison of two revisions. */
+export const Comparison = S.Struct({
+  date: S.String,
+  machine: Machine,
+  now: S.String,
+  before: S.String,
+  changes: S.Array(Change),
+});
+
+/** A line in the history of comparisons. */
+export const HistoryEntry = S.Struct({
+  date: S.String,
+  revision: S.String,
+  /** The other revision. Changes against different revisions are not shown together. */
+  against: S.String,
+  /** By figure: 0.1 means a tenth more than the other revision. */
+  changes: S.Record({ key: S.String, value: Quantity }),
+});
+export type HistoryEntry = typeof HistoryEntry.Type;
+
+/** The revision that others are compared with. */
+export const Baseline = S.Struct({ revision: S.String });

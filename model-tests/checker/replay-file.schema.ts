@@ -1,0 +1,14 @@
+/** A counterexample as a file: the model checker writes it, and model-tests/conformance/replay repeats it on real servers. */
+import * as S from "effect/Schema";
+
+export const ReplayFile = S.Struct({
+  /** Name of a check or of a mutant, and the violated property. */
+  check: S.String,
+  property: S.String,
+  kind: S.optionalWith(S.String, { default: () => "always" }),
+  /** The index of the successor at each step: see trace.ts. */
+  ordinals: S.Array(S.NonNegativeInt),
+  /** The same steps for human readers. */
+  actions: S.optional(S.Array(S.Unknown)),
+});
+export type ReplayFile = typeof ReplayFile.Type;

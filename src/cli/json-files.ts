@@ -1,0 +1,120 @@
+/**
+ * Reads and writes the JSON files that tools exchange. Each format is a Schema, and a damaged file is reported with its
+ * name, the line and the field. Servers and the client must not import this file, because loading effect is slow.
+ */
+import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
+import { StringDecoder } from "node:string_decoder";
+import * as ParseResult from "effect/ParseResult";
+import type { Schema } from "effect/Schema";
+import * as AST from "effect/SchemaAST";
+import { findNodeAtLocation, getLocation, type JSONPath, type ParseError, parseTree } from "jsonc-parser";
+import { FileFormatError } from "../common/errors.ts";
+
+/** Throws FileFormatError, and errors of the file system. */
+export function readJsonFile<A, I>(schema: Schema<A, I>, file: string): A {
+  return decodeJson(schema, readFileSync(file, "utf8"), file, 1);
+}
+
+export function writeJsonFile<A, I>(schema: Schema<A, I>, file: string, value: NoInfer<A>, indent = 2): void {
+  const encoded = ParseResult.encodeSync(schema)(value, { propertyOrder: "original" });
+  writeFileSync(file, `${JSON.stringify(encoded, null, indent)}\n`);
+}
+
+/** Decodes a text that begins in this line of the file. Throws FileFormatError. */
+export function decodeJson<A, I>(schema: Schema<A, I>, text: string, file: string, line: number): A {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    const errors: ParseError[] = [];
+    parseTree(text, errors, { disallowComments: true });
+    const offset = errors[0]?.offset ?? 0;
+    const field = fieldName(getLocation(text, offset).path);
+    throw new FileFormatError(file, line + linesBefore(text, offset), field, "invalid JSON");
+  }
+  return decodeValue(schema, value, file, line, text);
+}
+
+/** Decodes a value that is parsed already. Its `text` is needed only if it has several lines. */
+export function decodeValue<A, I>(schema: Schema<A, I>, value: unknown, file: string, line: number, text = ""): A {
+  const result = ParseResult.decodeUnknownEither(schema)(value);
+  if (result._tag === "Right") return result.right;
+  const issue = issueOfVariant(result.left);
+  const problems = ParseResult.ArrayFormatter.formatIssueSync(issue);
+  const path = problems[0]!.path as JSONPath;
+  const field = fieldName(path);
+  // A union reports one problem for each alternative: `Expected "a", actual 1`, `Expected "b", actual 1`.
+  const message = problems
+    .filter((problem) => fieldName(problem.path as JSONPath) === field)
+    .map((problem) => problem.message.replace(/^Expected/, "expected"))
+    .reduce((all, next) => `${all.replace(/, actual .*/s, "")} | ${next.replace(/^expected /, "")}`);
+  const short = message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
+  const at = line + linesBefore(text, offsetOf(text, path));
+  throw new FileFormatError(file, at, `${field}${elementTitle(issue, path)}`, short);
+}
+
+const MAX_MESSAGE_LENGTH = 240;
+
+/** Of the issues of a union of tuples, the one of the variant whose literal elements match. */
+function issueOfVariant(issue: ParseResult.ParseIssue): ParseResult.ParseIssue {
+  const { actual } = issue;
+  if (issue._tag !== "Composite" || !Array.isArray(actual)) return issue;
+  const fits = ({ type }: AST.Type, at: number): boolean => !AST.isLiteral(type) || type.literal === actual[at];
+  return [issue.issues].flat().find((one) => tupleOf(one)?.elements.every(fits)) ?? issue;
+}
+
+function tupleOf(issue: ParseResult.ParseIssue): AST.TupleType | null {
+  return issue._tag === "Composite" && AST.isTupleType(issue.ast) ? issue.ast : null;
+}
+
+/** The elements of a tuple have no keys, so they are named by their titles. */
+function elementTitle(issue: ParseResult.ParseIssue, path: JSONPath): string {
+  const title = tupleOf(issue)?.elements[Number(path[0])]?.annotations[AST.TitleAnnotationId];
+  return title === undefined || path.length > 1 ? "" : ` (${title})`;
+}
+
+/** `args.ops[1].path` */
+function fieldName(path: JSONPath): string {
+  const parts = path.filter((key) => key !== "").map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`));
+  return parts.join("").replace(/^\./, "");
+}
+
+/** Position of a field in the text; for a missing field, that of the object that lacks it. */
+function offsetOf(text: string, path: JSONPath): number {
+  const root = parseTree(text);
+  if (root === undefined) return 0;
+  return findNodeAtLocation(root, path)?.offset ?? offsetOf(text, path.slice(0, -1));
+}
+
+function linesBefore(text: string, offset: number): number {
+  return text.slice(0, offset).split("\n").length - 1;
+}
+
+const CHUNK_BYTES = 1 << 20;
+
+/**
+ * Reads the lines of a file without loading all of it, since histories and traces have millions. `dropTorn`: ignores a
+ * last line without a line feed, which a killed writer leaves behind.
+ */
+export function* readLines(path: string, { dropTorn = false } = {}): Generator<string> {
+  const file = openSync(path, "r");
+  const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+  const decoder = new StringDecoder("utf8");
+  let rest = "";
+  try {
+    for (;;) {
+      const length = readSync(file, chunk, 0, CHUNK_BYTES, null);
+      if (length === 0) break;
+      const text = rest + decoder.write(chunk.subarray(0, length));
+      let start = 0;
+      for (let end = text.indexOf("\n"); end >= 0; end = text.indexOf("\n", start)) {
+        yield text.slice(start, end);
+        start = end + 1;
+      }
+      rest = text.slice(start);
+    }
+    if (rest !== "" && !dropTorn) yield rest;
+  } finally {
+    closeSync(file);
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * The format of a trace, which tracer.ts writes. Each line is a JSON array: its number since the start of the server,
+ * its kind, and further values. A file may contain several starts of one server; each begins with a `server` line.
+ *
+ * Servers import only types from here, because loading effect is slow.
+ */
+import * as S from "effect/Schema";
+
+const Zxid = S.Number.pipe(S.greaterThanOrEqualTo(-1));
+const Epoch = S.Int.pipe(S.greaterThanOrEqualTo(-1));
+const ServerId = S.Int.pipe(S.greaterThanOrEqualTo(-1));
+const OtherFields = S.Record({ key: S.String, value: S.Unknown });
+
+const TraceHeader = S.Struct({
+  format: S.Literal(1),
+  self: ServerId,
+  standalone: S.Boolean,
+  kind: S.Literal("participant", "observer"),
+  /** false: writes count as durable without fsync. */
+  forceSync: S.Boolean,
+  /** false: the history is only in memory (`syncEnabled=false`), so no step waits for a write. */
+  logsTxns: S.optional(S.Boolean),
+  /** Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers. Missing in old traces. */
+  beganMs: S.optional(S.Number),
+  quorum: S.Struct({
+    voters: S.Array(ServerId),
+    groups: S.optional(S.Array(S.Array(ServerId))),
+    weights: S.optional(S.Record({ key: S.String, value: S.NonNegativeInt })),
+    /** In a joint configuration: the other quorums. */
+    also: S.optional(S.Array(S.Object)),
+  }),
+});
+export type TraceHeader = typeof TraceHeader.Type;
+
+const TracedEvent = S.Struct({ type: S.NonEmptyString }, OtherFields);
+export type TracedEvent = typeof TracedEvent.Type;
+
+const named = <A>(title: string, schema: S.Schema<A>) => S.element(schema).annotations({ title });
+const line = <const Kind extends string, Values extends S.TupleType.Elements>(kind: Kind, ...values: Values) =>
+  S.Tuple(named("number", S.Positive), S.Literal(kind), ...values);
+
+const zxid = named("zxid", Zxid);
+const id = named("id", S.Int);
+const chart = named("chart", S.String.pipe(S.pattern(/^(peer|election|recovery|session|learner\.\d+)$/)));
+/** "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns from a follower. */
+const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));
+const packet = named("packet", S.String.pipe(S.pattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));
+
+export const TraceLine = S.Union(
+  line("server", named("header", TraceHeader)),
+  // If `from` is "", the chart starts, and the event is its input.
+  line(
+    "step",
+    chart,
+    named("from", S.String),
+    named("event", TracedEvent),
+    named("to", S.NonEmptyString),
+    named("atMs", S.NonNegative),
+  ),
+  // An event that no active state of the chart handles.
+  line("unexpected", chart, named("state", S.String), named("event", S.NonEmptyString)),
+  // A quorum packet was received or sent.
+  line("in", link, packet, zxid),
+  line("out", link, packet, zxid),
+  // A txn was passed to the log; a committed txn was applied to the tree.
+  line("log", zxid),
+  line("apply", zxid),
+  // A write or a rename to this name ("log/log.1") was requested; it has been completed.
+  line(
+    "ask",
+    id,
+    named("operation", S.Literal("disk.write", "disk.rename")),
+    named("file", S.NonEmptyString),
+    named("sync", S.Boolean),
+  ),
+  line("done", id),
+  // Facts that the disk has confirmed.
+  line("disk", S.Literal("LOG_APPENDED"), zxid),
+  line("disk", S.Literal("SNAPSHOT_TAKEN"), zxid),
+  line(
+    "disk",
+    S.Literal("EPOCH_WRITTEN"),
+    named("file", S.Literal("acceptedEpoch", "currentEpoch")),
+    named("epoch", Epoch),
+  ),
+  line("disk", S.Literal("RECOVERED"), zxid, named("currentEpoch", Epoch), named("acceptedEpoch", Epoch)),
+  line("disk", S.Literal("STORAGE_FAILED"), named("code", S.String)),
+  // An election notification was sent.
+  line(
+    "vote",
+    named("to", ServerId),
+    named("state", S.Literal("LOOKING", "FOLLOWING", "LEADING", "OBSERVING")),
+    named("leader", ServerId),
+    zxid,
+    named("electionEpoch", S.Int),
+    named("peerEpoch", Epoch),
+  ),
+  // A graceful shutdown.
+  line("end"),
+).annotations({ identifier: "a line of a trace" });
+export type TraceLine = typeof TraceLine.Type;

@@ -1,0 +1,98 @@
+/** The tools answer a damaged file with its name, the line and the field, and without a stack trace. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { execa } from "execa";
+import { expect, onTestFinished, test } from "vitest";
+import { recall } from "../../bench/comparison/history.ts";
+import { BenchResult, thisMachine } from "../../bench/results.ts";
+import { eventMeasurement, loadMeasurement } from "../../bench/test-measurements.ts";
+import { drawnFiles } from "../../scripts/diagrams/files.ts";
+import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+
+type Files = Readonly<Record<string, string>>;
+
+function folderWith(files: Files): string {
+  const folder = mkdtempSync(join(tmpdir(), "zoetrope-damaged-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  return folder;
+}
+
+async function run(files: Files, program: string, ...args: string[]): Promise<string> {
+  const path = fileURLToPath(new URL(`../../${program}`, import.meta.url));
+  const { all, exitCode } = await execa(process.execPath, [path, ...args], {
+    cwd: folderWith(files),
+    all: true,
+    reject: false,
+  });
+  expect(all).not.toMatch(/^\s+at /m);
+  return `${exitCode}: ${all}`;
+}
+
+const lines = (...values: unknown[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join("");
+const indented = (value: unknown): string => JSON.stringify(value, null, 2);
+
+const format = { format: "zoetrope-history", version: 1 };
+const request = { t: 1, id: 1, xid: 1, proc: 1, session: "0x1", conn: 1, server: 1 };
+const invoke = { kind: "invoke", ...request, op: "getData", args: { path: "/a" } };
+const history = (...rest: unknown[]): Files => ({
+  "history.jsonl": lines({ kind: "header", ...format, startedAt: 0 }, ...rest),
+});
+
+test.for<[string, Files]>([
+  [
+    "history.jsonl:2: field args.ops[0].args.version: is missing",
+    history({ ...invoke, op: "multi", args: { ops: [{ op: "check", args: { path: "/a" } }] } }),
+  ],
+  [
+    "history.jsonl:3: field res.data: expected string | null, actual 7",
+    history(invoke, { kind: "ok", ...request, zxid: 1, res: { data: 7 } }),
+  ],
+  ["history.jsonl:2: expected a line of a history, actual null", history(null)],
+  ["run.json:4: field name: expected string, actual 7", { "run.json": indented({ ...format, name: 7 }) }],
+  ["summary.json:3: field findings[0]: invalid JSON", { "summary.json": '{\n"findings": [\nnone\n]}' }],
+])("the history checker reports %s", async ([message, files]) => {
+  const output = await run({ ...history(), ...files }, "build/linearizability/checker/main.js", ".");
+  expect(output).toBe(`2: .\nDOUBT harness: ${message}\nverdict: unknown, harness`);
+});
+
+test("a damaged trace is rejected", async () => {
+  const trace = lines([1, "disk", "RECOVERED", 0, "x", 0], [2, "step", "peer", "", { type: "E" }, 7, 0]);
+  expect(await run({ trace }, "build/model-tests/conformance/traces/main.js", "trace")).toMatch(
+    /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, actual "x"/s,
+  );
+  expect(await run({ trace }, "bin/zoetrope", "explain", "trace")).toBe(
+    "2: trace:2: field [5] (to): expected string, actual 7",
+  );
+});
+
+test("a damaged replay file is rejected", async () => {
+  const files = { "a.json": indented({ check: "a", property: "b", ordinals: [0, "1"] }), "b.json": "{}" };
+  const replay = (file: string) => run(files, "build/model-tests/conformance/replay/main.js", file);
+  expect(await replay("a.json")).toBe('2: a.json:6: field ordinals[1]: expected number, actual "1"');
+  expect(await replay("b.json")).toBe("2: b.json:1: field check: is missing");
+});
+
+// These commands read fixed paths in the checkout, so the test calls their functions.
+test("a damaged history of comparisons and damaged chart coverage are rejected", async () => {
+  const entry = { date: "", revision: "a", against: "b", changes: {} };
+  const folder = folderWith({
+    history: lines(entry, { ...entry, changes: { get: "x" } }),
+    "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }),
+  });
+  expect(() => recall(join(folder, "history"))).toThrow("history:2: field changes.get: expected number");
+  await expect(drawnFiles(folder)).rejects.toThrow('coverage.json:5: field charts.peer.X[0]: expected "run" | "path"');
+});
+
+test("a bench result is read as it was written, also with a figure that could not be measured", () => {
+  const file = join(folderWith({}), "result.json");
+  const measurements = [
+    loadMeasurement("get", "zoetrope"),
+    eventMeasurement("start", "zoetrope", [{ name: "time", value: Number.NaN, unit: "ms" }]),
+  ];
+  const result = { date: "", machine: thisMachine(), systems: [], measurements, goals: [] };
+  writeJsonFile(BenchResult, file, result);
+  expect(readJsonFile(BenchResult, file)).toEqual(result);
+});
