@@ -1,9 +1,8 @@
 /** Files and folders of the bench. */
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { inCheckout } from "../src/testing/support/checkout.ts";
 
-/** Relative to build/bench. */
-export const CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
+export const CHECKOUT = inCheckout(".");
 export const RESULTS = join(CHECKOUT, "runs", "bench");
 /** Contains the revision that others are compared with. */
 export const BASELINE = join(CHECKOUT, "bench", "baseline.json");

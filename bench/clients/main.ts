@@ -11,6 +11,7 @@ import { apacheClassPath, kazooPython } from "../../linearizability/cluster/inst
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { connect } from "../../src/client/index.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { median } from "../measurement.ts";
 import { RESULTS } from "../paths.ts";
 import { DRIVERS, PATH } from "./drivers.ts";
@@ -29,7 +30,7 @@ const command = commandLine(
 
 const FOLDER = join(RESULTS, "clients");
 const JAVASCRIPT = fileURLToPath(new URL("./javascript-client.js", import.meta.url));
-const PYTHON = fileURLToPath(new URL("../../../bench/clients/kazoo_client.py", import.meta.url));
+const PYTHON = inCheckout("bench/clients/kazoo_client.py");
 const KAZOO = "kazoo";
 const RUN_LIMIT_MS = 30_000;
 

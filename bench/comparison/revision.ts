@@ -9,9 +9,6 @@ import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { CHECKOUT, REVISIONS } from "../paths.ts";
 
-/** Packages that influence a build or a server. */
-const PACKAGES = ["typescript", "rolldown", "xstate"];
-
 export interface BuiltRevision {
   readonly directory: string;
   /** Short hash and first line of the commit message. */
@@ -54,11 +51,9 @@ export function commitOf(revision: string): string | null {
 
 /** Links the packages of this checkout if they have the same versions, otherwise installs them. */
 function packagesFor(directory: string): void {
-  const versions = (of: string): string => {
-    const { packages } = JSON.parse(readFileSync(join(of, "package-lock.json"), "utf8")) as Lock;
-    return PACKAGES.map((name) => packages[`node_modules/${name}`]?.version).join(" ");
-  };
-  if (versions(directory) === versions(CHECKOUT))
+  const locked = (of: string) => (JSON.parse(readFileSync(join(of, "package-lock.json"), "utf8")) as Lock).packages;
+  const ours = locked(CHECKOUT);
+  if (Object.entries(locked(directory)).every(([path, { version }]) => ours[path]?.version === version))
     symlinkSync(join(CHECKOUT, "node_modules"), join(directory, "node_modules"));
   else run("npm", ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"], directory);
 }

@@ -6,7 +6,6 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { dumpDatabase, dumpModel } from "../../model-tests/models/tree-world.ts";
@@ -14,8 +13,9 @@ import { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../src/server/tree/database.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Conversation } from "../cluster/interactive-program.ts";
-import { ensureBuilt, zoetrope, zoetropeConversation } from "../cluster/launch.ts";
+import { zoetrope, zoetropeConversation } from "../cluster/launch.ts";
 import { HISTORY_FILE, type Line } from "../history/format.ts";
 import { openRun, serverPath } from "../history/run-folder.ts";
 import { run } from "../run/run.ts";
@@ -25,7 +25,7 @@ import { logOf } from "./self-test/txns.ts";
 import { requestOf, writeOf } from "./witness/requests.ts";
 import { Fate } from "./witness/timeline.ts";
 
-const MAIN = fileURLToPath(new URL("../../build/linearizability/checker/main.js", import.meta.url));
+const MAIN = inCheckout("build/linearizability/checker/main.js");
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-end-to-end-"));
 const original = join(folder, "run");
 
@@ -110,7 +110,6 @@ function command(...args: string[]) {
 }
 
 beforeAll(async () => {
-  ensureBuilt();
   const options = { plan: PLAN, directory: original, signal: new AbortController().signal };
   const backups: Conversation[] = [];
   const started = (): void => {

@@ -5,9 +5,10 @@
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { GrantedTime } from "./cpu-adjusted-clock.ts";
 import { Ensemble } from "./ensemble.ts";
-import { apacheLauncher, entryOf, OWN_BUILD, type ServerKind, zoetropeLauncher } from "./launch.ts";
+import { apacheLauncher, entryOf, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import { ServerProcess } from "./server-process.ts";
@@ -211,7 +212,7 @@ function directoryOf({ id }: ServerPorts, options: ClusterOptions): string {
 
 function createServer(ports: ServerPorts, network: Network, options: ClusterOptions): ServerProcess {
   const { kind, serverBuild } = options;
-  const main = entryOf(serverBuild ?? OWN_BUILD);
+  const main = entryOf(serverBuild ?? inCheckout("build"));
   const launcher = kind === "apache" ? apacheLauncher() : zoetropeLauncher({ main, ipc: true });
   const directory = directoryOf(ports, options);
   const dataDir = join(directory, "data");

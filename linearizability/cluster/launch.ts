@@ -1,8 +1,8 @@
 /** The commands that start Zoetrope and Apache ZooKeeper. */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { execa, execaSync } from "execa";
+import { execa } from "execa";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { apacheClassPath, apacheTlsClassPath } from "./installed.ts";
 import { Conversation } from "./interactive-program.ts";
 
@@ -18,19 +18,7 @@ export interface Launch {
 
 export type Launcher = (configFile: string) => Launch;
 
-/** The build that contains this file, or the checkout's build when run from the sources. */
-export const OWN_BUILD = fileURLToPath(
-  new URL(import.meta.url.endsWith(".ts") ? "../../build" : "../..", import.meta.url),
-);
-const EXECUTABLE = join(OWN_BUILD, "../bin/zoetrope");
-
-let built = false;
-
-/** Builds the sources if they have changed, once per process. */
-export function ensureBuilt(): void {
-  if (!built) execaSync(process.execPath, [join(OWN_BUILD, "../bin/build.js")]);
-  built = true;
-}
+const EXECUTABLE = inCheckout("bin/zoetrope");
 
 /** The entry point in a directory of compiled sources. */
 export function entryOf(build: string): string {
@@ -42,7 +30,7 @@ export function isBuild(directory: string): boolean {
 }
 
 interface ZoetropeOptions extends Pick<Launch, "env" | "ipc"> {
-  /** bin/zoetrope of a built checkout, or the entry point of a build; default: this checkout, built if necessary. */
+  /** bin/zoetrope of a built checkout, or the entry point of a build; default: this checkout. */
   readonly main?: string;
   readonly nodeArgs?: readonly string[];
 }
@@ -53,10 +41,12 @@ export function zoetropeLauncher({ main, nodeArgs = [], env, ipc = false }: Zoet
   const file = main ?? EXECUTABLE;
   const [command, ...args] =
     file.endsWith(".js") || nodeArgs.length > 0 ? [process.execPath, ...nodeArgs, file] : [file];
-  return (configFile) => {
-    if (main === undefined) ensureBuilt();
-    return { command, args: [...args, "server", configFile], env: { ZOETROPE_SKIP_BUILD: "1", PATH, ...env }, ipc };
-  };
+  return (configFile) => ({
+    command,
+    args: [...args, "server", configFile],
+    env: { ZOETROPE_SKIP_BUILD: "1", PATH, ...env },
+    ipc,
+  });
 }
 
 /** The default options make the JVM small and quick to start. */

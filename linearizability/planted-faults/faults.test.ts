@@ -1,16 +1,13 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ensureBuilt } from "../cluster/launch.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { PLANTED_FAULTS } from "./faults.ts";
 
-const CHECKOUT = new URL("../../", import.meta.url);
-
-test("the text that each planted fault replaces occurs exactly once in the build", { timeout: 120_000 }, () => {
-  ensureBuilt();
+test("the text that each planted fault replaces occurs exactly once in the build", () => {
   for (const { name, file, before } of PLANTED_FAULTS) {
-    const text = readFileSync(new URL(`build/${file}`, CHECKOUT), "utf8");
+    const text = readFileSync(inCheckout(`build/${file}`), "utf8");
     expect([name, text.split(before).length - 1]).toEqual([name, 1]);
   }
 });

@@ -5,9 +5,9 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { checkRun } from "../checker/check-run.ts";
 import { openRun } from "../history/run-folder.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
@@ -16,7 +16,7 @@ import { run } from "../run/run.ts";
 import { planRun } from "../run/tiers.ts";
 import { PLANTED_FAULTS, type PlantedFault } from "./faults.ts";
 
-const BUILD = fileURLToPath(new URL("../../", import.meta.url));
+const BUILD = inCheckout("build");
 /** Enough time for two strikes. */
 const SECONDS = 34;
 const SECONDS_WITHOUT_NEMESIS = 14;

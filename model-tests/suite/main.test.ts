@@ -1,24 +1,16 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const COMPILER = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-/** Below node_modules, so that the compiled files find their packages. */
-let build = "";
+const folder = mkdtempSync(join(tmpdir(), "zoetrope-checker-"));
 
-beforeAll(async () => {
-  build = mkdtempSync(join(ROOT, "node_modules", ".checker-"));
-  const options = ["--outDir", build, "--incremental", "false", "--tsBuildInfoFile", "null"];
-  await execa("node", [COMPILER, "-p", join(ROOT, "tsconfig.build.json"), ...options]);
-}, 120_000);
-
-afterAll(() => rmSync(build, { recursive: true, force: true }));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (...args: string[]) =>
-  execa("node", [join(build, "model-tests", "suite", "main.js"), ...args], { reject: false });
+  execa("node", [inCheckout("build/model-tests/suite/main.js"), ...args], { reject: false });
 
 test("a check ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
@@ -29,13 +21,13 @@ test("a check ends with its counts and its verdict", async () => {
 });
 
 test("for a single mutant, the trace is printed and a sequence diagram and a replay file are written", async () => {
-  const { stdout, exitCode } = await run("--mutants", "a new leader skips", "--diagrams", join(build, "out"));
+  const { stdout, exitCode } = await run("--mutants", "a new leader skips", "--diagrams", join(folder, "out"));
   expect(stdout).toContain("Leadership1 fails after 2 steps");
   expect(stdout).toContain("1 of 1 mutants killed");
   expect(exitCode).toBe(0);
-  const files = readdirSync(join(build, "out")).sort();
+  const files = readdirSync(join(folder, "out")).sort();
   expect(files.map((file) => file.split(".").at(-1))).toEqual(["html", "json"]);
-  expect(JSON.parse(readFileSync(join(build, "out", files[1]!), "utf8"))).toMatchObject({
+  expect(JSON.parse(readFileSync(join(folder, "out", files[1]!), "utf8"))).toMatchObject({
     property: "Leadership1",
     actions: ["UpdateLeader s1", "UpdateLeader s2"],
   });

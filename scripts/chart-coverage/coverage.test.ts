@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { charts } from "../../spec/charts.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { CoverageData } from "../diagrams/coverage.ts";
 import { UNFIRED } from "./uncovered-transitions.ts";
 
-const FILE = join(import.meta.dirname, "../../docs/charts/coverage.json");
+const FILE = inCheckout("docs/charts/coverage.json");
 const REMEDY =
   "docs/charts/coverage.json is stale: run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
 const data = JSON.parse(readFileSync(FILE, "utf8")) as CoverageData;

@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { inCheckout } from "../testing/support/checkout.ts";
 import { FULL_VERSION, PRODUCT_VERSION } from "./version.ts";
 
 test("the version reported to clients is that of the package", () => {
-  const { version } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
+  const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
     version: string;
   };
   expect(PRODUCT_VERSION).toBe(version);

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { execa } from "execa";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
@@ -32,10 +32,6 @@ async function run(args: readonly string[], { unread = false } = {}): Promise<Ou
   const [{ exitCode: code = null }, output, errors] = await Promise.all([child, ...read]);
   return { code, output, errors };
 }
-
-beforeAll(async () => {
-  expect(await run(["bin/build.js"])).toEqual({ code: 0, output: "", errors: "" });
-});
 
 test("--help exits with 0 even if its output is not read", async () => {
   const silent = { code: 0, output: "", errors: "" };

@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { ensureBuilt } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
@@ -15,7 +14,6 @@ const BUILT = { ZOETROPE_SKIP_BUILD: "1" };
 
 /** Creates a directory with the image's contents. */
 function laidOut(): string {
-  ensureBuilt();
   const root = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   expect(execaSync(inCheckout("deploy/image/lay-out.sh"), [root, inCheckout(".")]).stderr).toBe("");

@@ -20,8 +20,9 @@ import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { curl, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..");
+const ROOT = inCheckout(".");
 const GUIDE = join(ROOT, "docs", "guide");
 /** Inside of the repository, so that imports are resolved. */
 const EXTRACTED = join(ROOT, "build", `guide-${process.pid}`);

@@ -33,7 +33,6 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
   let clients = "";
 
   beforeAll(async () => {
-    ensureBuilt();
     const ports = await freePorts(IDS.length * PORTS_EACH);
     const portsOf = (id: number): readonly number[] => ports.slice((id - 1) * PORTS_EACH, id * PORTS_EACH);
     admin = IDS.map((id) => `127.0.0.1:${portsOf(id)[1]}`);

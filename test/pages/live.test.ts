@@ -14,8 +14,6 @@ const executablePath = (await execa("which", ["chromium"], { reject: false })).s
 
 describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
   test("shows who leads, the chart's state, clients and data, and can change data", async () => {
-    // Builds the page from the sources if it does not exist.
-    ensureBuilt();
     const folder = mkdtempSync(join(tmpdir(), "zoetrope-live-"));
     const [clientPort, adminPort] = (await freePorts(2)) as [number, number];
     const config = join(folder, "zoo.cfg");

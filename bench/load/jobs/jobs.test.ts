@@ -1,7 +1,6 @@
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
-import { ensureBuilt } from "../../../linearizability/cluster/launch.ts";
+import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
 import { Histogram } from "../histogram.ts";
 import type { WorkKind } from "../load-requests.ts";
@@ -10,7 +9,7 @@ import { manySessions } from "./sessions.ts";
 import { load, prepare } from "./steady.ts";
 import { distinctWatches, fanOut } from "./watching.ts";
 
-const CHECKOUT = fileURLToPath(new URL("../../..", import.meta.url));
+const CHECKOUT = inCheckout(".");
 
 /** A short run of every kind of load against a real server, so that the bench does not break unnoticed. */
 let ensemble: Ensemble;
@@ -23,7 +22,6 @@ const stage: Stage = {
 };
 
 beforeAll(async () => {
-  ensureBuilt();
   ensemble = await startSystem(zoetrope(CHECKOUT, { probe: false }), { servers: 1 });
 });
 

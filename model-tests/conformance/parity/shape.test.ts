@@ -4,13 +4,14 @@ import { describe, expect, test } from "vitest";
 import { type AnyStateMachine, createMachine, StateMachine } from "xstate";
 import { charts } from "../../../spec/charts.ts";
 import { initialStep, step } from "../../../src/common/charts/chart-step.ts";
+import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { fixtures } from "./fixtures.ts";
 import { type ChartSamples, chartSamples } from "./samples.ts";
 import { shapeViolations } from "./shape.ts";
 import { STEPS, walks } from "./walk.ts";
 
 const NOUN_VERB = /^[a-z][A-Za-z0-9]*\.[a-z][A-Za-z0-9]*$/;
-const SPEC = join(import.meta.dirname, "../../../spec");
+const SPEC = inCheckout("spec");
 
 test("spec/charts.ts lists every *.machine.ts once", async () => {
   const files = readdirSync(SPEC, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".machine.ts"));
