@@ -9,9 +9,8 @@ import { ZERO_ZXID } from "../../spec/vocabulary.ts";
 import type { Mutant } from "../checker/check.ts";
 import { CRASH, LATE, START } from "../models/joined/joined-checks.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "../models/joined/joined-model.ts";
-import { Member } from "../models/zab/server/member.ts";
+import { Member, PRODUCTION, type ZabParts } from "../models/zab/server/member.ts";
 import type { ServerOutput } from "../models/zab/server/outputs.ts";
-import { PRODUCTION, type ZabParts } from "../models/zab/server/parts.ts";
 import { changed } from "./chart-variants.ts";
 
 interface JoinedMutant {

@@ -23,8 +23,8 @@ import {
   TWO_TO_THREE,
 } from "../models/reconfig/reconfig-checks.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "../models/reconfig/reconfig-model.ts";
+import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
-import type { ZabParts } from "../models/zab/server/parts.ts";
 
 /** The new list alone decides from the proposal on. */
 class NewListOnly extends EnsembleMembership {

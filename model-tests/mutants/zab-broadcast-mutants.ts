@@ -17,7 +17,7 @@ import { LearnerLink } from "../models/zab/server/model-links.ts";
 import { ModelState } from "../models/zab/server/model-state.ts";
 import type { DownPacket } from "../models/zab/server/values.ts";
 import { withGuards } from "./chart-variants.ts";
-import type { ZabMutant } from "./zab-mutants.ts";
+import type { ZabMutant } from "./zab-mutant.ts";
 
 /** M38: acknowledges a txn when it is passed to the log. */
 class HastyLearner extends LearnerBroadcast {

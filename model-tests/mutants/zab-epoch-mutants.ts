@@ -5,7 +5,7 @@ import { peerSetup } from "../../spec/peer/setup.ts";
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { Peer } from "../../src/server/replication/peer.ts";
 import { changed, withGuards } from "./chart-variants.ts";
-import type { ZabMutant } from "./zab-mutants.ts";
+import type { ZabMutant } from "./zab-mutant.ts";
 
 interface Context {
   readonly context: { readonly newEpoch: number; readonly currentEpoch: number; readonly lastZxid: number };

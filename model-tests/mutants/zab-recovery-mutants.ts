@@ -7,7 +7,7 @@ import { ModelDisk, type Recovered } from "../models/zab/server/model-disk.ts";
 import { ModelLog } from "../models/zab/server/model-log.ts";
 import type { ModelState } from "../models/zab/server/model-state.ts";
 import { txnsOf } from "../models/zab/server/values.ts";
-import type { ZabMutant } from "./zab-mutants.ts";
+import type { ZabMutant } from "./zab-mutant.ts";
 
 /** M08: does not wait for the last writes of a role. */
 class ImpatientLog extends ModelLog {

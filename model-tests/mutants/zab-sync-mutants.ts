@@ -11,7 +11,7 @@ import { LearnerLink } from "../models/zab/server/model-links.ts";
 import { ModelState } from "../models/zab/server/model-state.ts";
 import { type DownPacket, entryOf } from "../models/zab/server/values.ts";
 import { type ChartNode, changed, inSync } from "./chart-variants.ts";
-import type { ZabMutant } from "./zab-mutants.ts";
+import type { ZabMutant } from "./zab-mutant.ts";
 
 const onNewLeader = (target: string) => ({ guard: "wantedEpoch", target });
 

@@ -3,7 +3,7 @@
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
 import { Peer } from "../../src/server/replication/peer.ts";
-import type { ZabMutant } from "./zab-mutants.ts";
+import type { ZabMutant } from "./zab-mutant.ts";
 
 /** The learner treats a proposal as durable when it is passed to the log. */
 class HastyRole extends LearnerRole {

@@ -1,20 +1,9 @@
-/**
- * The ranges of txns that a server's log covers: a txn that is missing within such a range did not happen for that
- * server.
- */
-import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
-import type { ServerLog } from "./server-log.ts";
+import { follows, type ServerLog } from "./server-log.ts";
 
 /** A range in which the log is complete: indices of its first and last txn. */
 export interface Stretch {
   readonly first: number;
   readonly last: number;
-}
-
-/** Whether `next` directly follows `before`: counters start at 1 in each epoch and increase by one. */
-export function follows(before: number, next: number): boolean {
-  if (epochOf(before as Zxid) === epochOf(next as Zxid)) return next === before + 1;
-  return counterOf(next as Zxid) === 1;
 }
 
 /** The ranges of one log. Queries must be in ascending order of zxids. */

@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
 import { parseLogName, parseSnapshotName, type SnapshotFile } from "../../../src/server/persistence/file-names.ts";
 import {
@@ -14,7 +15,6 @@ import {
 } from "../../../src/server/persistence/log/log-format.ts";
 import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../../src/server/tree/database.ts";
-import { follows } from "./coverage.ts";
 
 const MAX_ENTRY_BYTES = 64 * 2 ** 20;
 const KEPT_ZEROS = 4096;
@@ -216,4 +216,10 @@ function named<T extends { readonly name: string }>(
 ): (T & { readonly path: string })[] {
   const parsed = parse(file);
   return parsed === null ? [] : [{ ...parsed, path: file.path }];
+}
+
+/** Whether `next` directly follows `before`: counters start at 1 in each epoch and increase by one. */
+export function follows(before: number, next: number): boolean {
+  if (epochOf(before as Zxid) === epochOf(next as Zxid)) return next === before + 1;
+  return counterOf(next as Zxid) === 1;
 }

@@ -3,7 +3,7 @@ import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { JOINED_MUTANTS, JOINED_PARTS } from "../../mutants/joined-mutants.ts";
-import { PRODUCTION } from "../zab/server/parts.ts";
+import { PRODUCTION } from "../zab/server/member.ts";
 import { LIVE_CRASH, LIVENESS } from "../zab/zab-checks.ts";
 import { zabModel } from "../zab/zab-model.ts";
 import { START } from "./joined-checks.ts";

@@ -28,7 +28,7 @@ import type { ElectionChart } from "../election/voter.ts";
 import { ZabState } from "../zab/abstract.ts";
 import { Ensemble } from "../zab/ensemble.ts";
 import { ACTION_KINDS, isFault, kindOfAction, parameterOfAction, type ZabBounds, ZabLayout } from "../zab/layout.ts";
-import { PRODUCTION, type ZabParts } from "../zab/server/parts.ts";
+import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { zabStoryboard } from "../zab/trace-display.ts";
 import { boundsText } from "../zab/zab-model.ts";
 import { type VoteBounds, VotedElections } from "./voted-elections.ts";

@@ -13,8 +13,8 @@ import { ZAB_GOALS, ZAB_INVARIANTS, ZAB_STEP_INVARIANTS } from "../../../spec/in
 import type { Model } from "../../checker/model.ts";
 import type { ZabState } from "../zab/abstract.ts";
 import type { MembershipBounds, ZabBounds } from "../zab/layout.ts";
+import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { ChangingMembers } from "../zab/server/members.ts";
-import { PRODUCTION, type ZabParts } from "../zab/server/parts.ts";
 import { boundsText, zabModel } from "../zab/zab-model.ts";
 
 export interface ReconfigBounds extends Omit<ZabBounds, "txns" | "history" | "membership" | "wipes" | "committedLog"> {

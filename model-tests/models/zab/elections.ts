@@ -1,18 +1,7 @@
 /** The interface between the Zab models and the part that elects leaders. */
 
-import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../checker/model.ts";
-import type { ServerInfo } from "./world.ts";
-
-/** Notifications from a server to the election, within the server's step. */
-export interface ElectionPort {
-  /** The server has no leader, and has this history. */
-  looks(words: Words, server: number, zxid: Zxid, currentEpoch: Epoch): void;
-  /** The server serves in this epoch. */
-  serves(words: Words, server: number, epoch: Epoch): void;
-  /** The server's process has died; it looks for a leader after its restart. */
-  dies(words: Words, server: number): void;
-}
+import type { ElectionPort, ServerInfo } from "./world.ts";
 
 export interface Elections extends ElectionPort {
   /** Emits all possible next steps of the election. */

@@ -10,8 +10,8 @@ import { budgetOf, type ZabBounds, ZabLayout } from "./layout.ts";
 import { NO_LINKS } from "./links.ts";
 import { QuietTakes } from "./partial-order-reduction.ts";
 import { changeTo } from "./server/configurations.ts";
+import type { ZabParts } from "./server/member.ts";
 import { diskWith, WIPED_DISK } from "./server/model-disk.ts";
-import type { ZabParts } from "./server/parts.ts";
 import { broughtUp } from "./serving-start-state.ts";
 import { ZabWorld } from "./world.ts";
 

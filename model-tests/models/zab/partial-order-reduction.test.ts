@@ -6,7 +6,7 @@ import { Ensemble } from "./ensemble.ts";
 import type { ZabBounds } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
 import { QuietTakes } from "./partial-order-reduction.ts";
-import { PRODUCTION } from "./server/parts.ts";
+import { PRODUCTION } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
 import { ONE_CRASH } from "./zab-checks.ts";
 import { ALL_PROPERTIES } from "./zab-model.ts";

@@ -22,12 +22,12 @@
 import { PairMemo } from "../../checker/local-machine.ts";
 import type { AbstractStates } from "./abstract.ts";
 import type { ServerEvent } from "./server/server-state.ts";
-import type { ServerInfo, ZabWorld } from "./world.ts";
+import type { QuietSteps, ServerInfo, ZabWorld } from "./world.ts";
 
 const NO = 0;
 const YES = 1;
 
-export class QuietTakes {
+export class QuietTakes implements QuietSteps {
   readonly #world: ZabWorld;
   readonly #states: AbstractStates;
   readonly #known = new PairMemo();

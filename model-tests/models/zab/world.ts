@@ -3,12 +3,11 @@
 import type { GhostView } from "../../../spec/invariants/zab-view.ts";
 import type { PeerContext } from "../../../spec/peer/setup.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
-import type { ServerId } from "../../../spec/vocabulary.ts";
+import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import type { LocalMachine } from "../../checker/local-machine.ts";
 import type { Words } from "../../checker/model.ts";
 import type { AbstractStates } from "./abstract.ts";
-import type { ElectionPort } from "./elections.ts";
 import { ghostMachine } from "./ghost.ts";
 import type { ZabBounds, ZabLayout } from "./layout.ts";
 import {
@@ -21,14 +20,29 @@ import {
   linkMachine,
   type PairLinks,
 } from "./links.ts";
-import type { QuietTakes } from "./partial-order-reduction.ts";
-import { Member } from "./server/member.ts";
+import { Member, type ZabParts } from "./server/member.ts";
 import { type ElectionOutput, type GhostOutput, type ServerOutput, SLOTS, type Slot } from "./server/outputs.ts";
-import type { ZabParts } from "./server/parts.ts";
 import { ServerMachine } from "./server/server-machine.ts";
 import type { Charts, ServerEvent } from "./server/server-state.ts";
 import type { UpPacket } from "./server/values.ts";
 import { serverView } from "./server/view.ts";
+
+/** Decides, from a server's local state and an event, whether the timing of that step makes no difference. */
+export interface QuietSteps {
+  isQuiet(server: number, take: number): boolean;
+  isOldNews(server: number, take: number): boolean;
+  isOver(server: number, learner: number, gone: number): boolean;
+}
+
+/** Notifications from a server to the election, within the server's step. */
+export interface ElectionPort {
+  /** The server has no leader, and has this history. */
+  looks(words: Words, server: number, zxid: Zxid, currentEpoch: Epoch): void;
+  /** The server serves in this epoch. */
+  serves(words: Words, server: number, epoch: Epoch): void;
+  /** The server's process has died; it looks for a leader after its restart. */
+  dies(words: Words, server: number): void;
+}
 
 /** The quorum rule that a server uses. */
 export interface Decides {
@@ -203,7 +217,7 @@ export class ZabWorld {
   /**
    * Executes all steps whose timing makes no difference (see partial-order-reduction.ts), which avoids trying them in every order.
    */
-  takeQuietly(words: Words, quiet: QuietTakes): void {
+  takeQuietly(words: Words, quiet: QuietSteps): void {
     const { servers } = this.#at;
     for (let learner = 0; learner < servers; learner++)
       for (let leader = 0; leader < servers; leader++) {
@@ -220,7 +234,7 @@ export class ZabWorld {
       }
   }
 
-  #attendQuietly(words: Words, learner: number, leader: number, slot: Slot, quiet: QuietTakes): void {
+  #attendQuietly(words: Words, learner: number, leader: number, slot: Slot, quiet: QuietSteps): void {
     const pair = this.#at.pair(learner, leader);
     for (;;) {
       const { toLeader, leaderNotices } = this.linkInfo(words[pair] as number);

@@ -7,7 +7,7 @@ import { type ZabProperties, ZabState } from "./abstract.ts";
 import { Ensemble } from "./ensemble.ts";
 import { isFault, kindOfAction, ORACLE_KINDS, type ZabBounds } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
-import { PRODUCTION, type ZabParts } from "./server/parts.ts";
+import { PRODUCTION, type ZabParts } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
 import { zabStoryboard } from "./trace-display.ts";
 

@@ -3,39 +3,46 @@
  * step loads a `ServerState`, executes an event, and stores the new state.
  */
 
+import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
+import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../../src/common/protocol/txn.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
 import type { LeaderBroadcast, Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
 import type { Leadership, Primary } from "../../../../src/server/replication/leader/primary.ts";
 import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
-import type { Peer, RoleParts } from "../../../../src/server/replication/peer.ts";
+import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import { DecidingLists } from "../../../../src/server/replication/membership/joint-configuration.ts";
+import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
 import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
 import type { WriteRequest } from "../../../../src/server/requests/upstream.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";
-import type { Members } from "./members.ts";
-import type { LeaderLink, LearnerLink } from "./model-links.ts";
-import { socketOf } from "./model-links.ts";
-import type { ModelLog } from "./model-log.ts";
-import type { ModelState } from "./model-state.ts";
+import { type Members, SameMembers } from "./members.ts";
+import { ModelDisk } from "./model-disk.ts";
+import { LeaderLink, LearnerLink, socketOf } from "./model-links.ts";
+import { ModelLog } from "./model-log.ts";
+import { ModelState } from "./model-state.ts";
 import type { ServerOutput, Slot } from "./outputs.ts";
-import type { ZabParts } from "./parts.ts";
-import type {
-  LeaderState,
-  LearnerState,
-  MemberSetting,
-  ServerEvent,
-  ServerState,
-  StartingServer,
-} from "./server-state.ts";
+import type { Charts, LeaderState, LearnerState, ServerEvent, ServerState, StartingServer } from "./server-state.ts";
 import { entriesOf, entryOf, fromLeader, fromLearner, type Packet, requestOf, txnOf, txnsOf } from "./values.ts";
+
+export interface MemberSetting {
+  readonly parts: ZabParts;
+  readonly charts: Charts;
+  readonly quorum: QuorumConfig;
+  readonly committedLogLimit: number;
+}
 
 const COUNTERS = new ServerCounters(0);
 const nothing = (): void => {};
@@ -443,3 +450,28 @@ class ModelPrimary {
     this.#member.committed();
   }
 }
+
+/** Constructor of what a member knows of its ensemble. */
+type MembersOf = new (...given: ConstructorParameters<typeof SameMembers>) => Members;
+
+/** The parts of a Zab model: production's charts, roles and cores, and the model's disk and links. A mutant replaces one. */
+export const PRODUCTION = {
+  peer: peerMachine,
+  handler: learnerHandlerMachine,
+  recovery: recoveryMachine,
+  ...ROLE_PARTS,
+  CommittedLog,
+  Peer,
+  DecidingLists,
+  EnsembleMembership,
+  LiveReconfiguration,
+  Members: SameMembers as MembersOf,
+  Disk: ModelDisk,
+  Log: ModelLog,
+  State: ModelState,
+  LeaderLink,
+  LearnerLink,
+  Member,
+};
+
+export type ZabParts = typeof PRODUCTION;

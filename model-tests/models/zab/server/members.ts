@@ -2,24 +2,43 @@
 
 import type { Txn } from "../../../../spec/invariants/zab-view.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import type { LearnerKind, Zxid } from "../../../../spec/vocabulary.ts";
+import type { LearnerKind, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
 import type {
   EnsembleMembership,
   MembershipState,
 } from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import type { DecidingLists } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import type {
   LiveReconfiguration,
   LiveReconfigurationOptions,
 } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import type { Peer } from "../../../../src/server/replication/peer.ts";
 import { type RoleMembership, SAME_LIST } from "../../../../src/server/replication/role-world.ts";
 import { isChange, lastChange, listOf, textOfChange, votersOfChange } from "./configurations.ts";
-import type { Member } from "./member.ts";
-import type { MemberSetting } from "./server-state.ts";
+import type { ModelLog } from "./model-log.ts";
+import type { ModelState } from "./model-state.ts";
 import { txnsOf } from "./values.ts";
 
 const nothing = (): void => {};
+
+/** What the membership needs of its server. */
+interface MemberView {
+  readonly self: ServerId;
+  readonly log: ModelLog;
+  readonly tree: ModelState;
+  readonly peer: Peer;
+}
+
+interface MembersSetting {
+  readonly quorum: QuorumConfig;
+  readonly parts: {
+    readonly DecidingLists: typeof DecidingLists;
+    readonly EnsembleMembership: typeof EnsembleMembership;
+    readonly LiveReconfiguration: typeof LiveReconfiguration;
+  };
+}
 
 export interface Members {
   /** To be stored between two steps; null if the members never change. */
@@ -54,7 +73,7 @@ export class SameMembers implements Members {
   readonly tick = nothing;
   readonly turnEnded = nothing;
 
-  constructor(_member: Member, { quorum }: MemberSetting, _state: MembershipState | null) {
+  constructor(_member: MemberView, { quorum }: MembersSetting, _state: MembershipState | null) {
     this.quorum = quorum;
   }
 
@@ -65,13 +84,13 @@ export class SameMembers implements Members {
 
 /** Production's lists and their changes. Every server's zoo.cfg names all servers of the model. */
 export class ChangingMembers implements Members {
-  readonly #member: Member;
+  readonly #member: MemberView;
   readonly #lists: EnsembleMembership;
   readonly #live: LiveReconfiguration;
   readonly #replica: LiveReconfigurationOptions["replica"];
   #isDue = false;
 
-  constructor(member: Member, { quorum, parts }: MemberSetting, state: MembershipState | null) {
+  constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembershipState | null) {
     this.#member = member;
     this.#lists = new parts.EnsembleMembership(
       listOf(quorum.voters, 0),

@@ -7,17 +7,10 @@ import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.t
 import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
 import { hashOf } from "../../../checker/fingerprint.ts";
 import { LocalMachine } from "../../../checker/local-machine.ts";
+import type { MemberSetting, ZabParts } from "./member.ts";
 import { type DiskState, WIPED_DISK } from "./model-disk.ts";
 import type { ServerOutput } from "./outputs.ts";
-import type { ZabParts } from "./parts.ts";
-import type {
-  LeaderState,
-  LearnerLinkState,
-  MemberSetting,
-  ServerEvent,
-  ServerState,
-  StartingServer,
-} from "./server-state.ts";
+import type { LeaderState, LearnerLinkState, ServerEvent, ServerState, StartingServer } from "./server-state.ts";
 
 export interface ServerMachineOptions {
   readonly parts: ZabParts;

@@ -4,7 +4,6 @@ import type { LearnerHandlerEffect, learnerHandlerMachine } from "../../../../sp
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../../spec/peer/setup.ts";
-import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { LeaderBroadcastState } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LearnerBroadcastState } from "../../../../src/server/replication/learner/learner-broadcast.ts";
@@ -15,7 +14,6 @@ import type { DiskState, RecoveryChart } from "./model-disk.ts";
 import type { LogState } from "./model-log.ts";
 import type { TreeState } from "./model-state.ts";
 import type { Slot } from "./outputs.ts";
-import type { ZabParts } from "./parts.ts";
 import type { DownPacket, UpPacket } from "./values.ts";
 
 /**
@@ -81,11 +79,4 @@ export interface Charts {
   readonly peer: ChartMachine<typeof peerMachine, PeerEffect>;
   readonly handler: ChartMachine<typeof learnerHandlerMachine, LearnerHandlerEffect>;
   readonly recovery: RecoveryChart;
-}
-
-export interface MemberSetting {
-  readonly parts: ZabParts;
-  readonly charts: Charts;
-  readonly quorum: QuorumConfig;
-  readonly committedLogLimit: number;
 }

@@ -4,7 +4,8 @@ import type { Phase, ServerView } from "../../../../spec/invariants/zab-view.ts"
 import { type PeerContext, standing } from "../../../../spec/peer/setup.ts";
 import type { Epoch } from "../../../../spec/vocabulary.ts";
 import { parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
-import type { MemberSetting, ServerState } from "./server-state.ts";
+import type { MemberSetting } from "./member.ts";
+import type { ServerState } from "./server-state.ts";
 
 export function serverView({ charts, parts }: MemberSetting, state: ServerState): ServerView {
   const { self, disk, tree, window } = state;

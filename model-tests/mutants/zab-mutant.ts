@@ -1,0 +1,41 @@
+/** A variant of the Zab model in which some parts are replaced, and the search that must detect it. */
+
+import { ZAB_LIVENESS } from "../../spec/invariants/zab.invariants.ts";
+import type { Mutant } from "../checker/check.ts";
+import type { ZabProperties } from "../models/zab/abstract.ts";
+import type { ZabBounds } from "../models/zab/layout.ts";
+import { PRODUCTION, type ZabParts } from "../models/zab/server/member.ts";
+import { ONE_CRASH } from "../models/zab/zab-checks.ts";
+import { ALL_PROPERTIES, boundsText, zabModel } from "../models/zab/zab-model.ts";
+
+export interface ZabMutant {
+  readonly name: string;
+  readonly story: string;
+  readonly parts: Partial<ZabParts>;
+  /** In addition to the default of one crash, one txn and two epochs. */
+  readonly bounds?: Partial<ZabBounds>;
+  readonly killer: string;
+  readonly depth: number;
+  /** Whether to check only the assigned invariant, because another one fails first. */
+  readonly only?: boolean;
+}
+
+function withKillerOnly(killer: string): ZabProperties {
+  const isKiller = ({ id, name }: { readonly id: string; readonly name: string }) => `${id} ${name}` === killer;
+  const { always, neverStep } = ALL_PROPERTIES;
+  return {
+    always: always.filter(isKiller),
+    neverStep: neverStep.filter(isKiller),
+    sometimes: [],
+    reachable: ZAB_LIVENESS.filter(isKiller),
+  };
+}
+
+export function asMutant(mutant: ZabMutant): Mutant {
+  const { name, story, killer, depth, only = false } = mutant;
+  const bounds = { ...ONE_CRASH, ...mutant.bounds };
+  const properties = only ? withKillerOnly(killer) : ALL_PROPERTIES;
+  const parts = { ...PRODUCTION, ...mutant.parts };
+  const load = async () => zabModel({ bounds, parts, properties });
+  return { name, story, killer, depth, bounds: boundsText(bounds), symmetry: true, load };
+}
