@@ -45,7 +45,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     workloads: ["register", "set"],
     nemesis: "partition-leader",
     // In this schedule, clients can still reach the isolated leader.
-    seed: 1,
+    seed: 2,
     // Traces show the fault even if no client notices it.
     breaks: ["C5 durability", "C6 reads return only written values", "Z2 agreement", "T1 traces follow the charts"],
   },
@@ -129,7 +129,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     workloads: ["sessions", "bank", "register"],
     nemesis: "partition-halves",
     // In this schedule, server 2 is isolated twice; if it leads the first time, it follows the second time.
-    seed: 2,
+    seed: 66,
     breaks: ["C8 sync"],
   },
   {

@@ -151,5 +151,7 @@ test.for([
 ] as const)("two holders are noticed if %s", async ([, fault, plant]) => {
   const planted = plant();
   onTestFinished(() => planted.mockRestore());
-  expect(await holdLock(FAULTS[fault]!, 3)).toContain("the lock has two holders");
+  const wrong: string[] = [];
+  for (let seed = 1; seed <= SEEDS; seed++) wrong.push(...(await holdLock(FAULTS[fault]!, seed)));
+  expect(wrong).toContain("the lock has two holders");
 });

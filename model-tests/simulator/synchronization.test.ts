@@ -154,6 +154,8 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
   world.start();
   expect(await serving(world, world.servers)).toBe(true);
   await write("/logged");
+  // The observer answers before its log is synced, and the next start would remove a torn record.
+  await world.run(100);
   observer.configure({ ...observer.server!.config, syncEnabled: false });
   observer.crash(true);
   const before = content();
