@@ -3,7 +3,7 @@
 import { argumentsOf, commandLine, positive } from "../../src/cli/command-line.ts";
 import { formatRow } from "../../src/cli/table.ts";
 import { connectFrame, mixedRing, preparingRing, type RequestRing } from "../load/requests.ts";
-import { MiniWorld } from "./in-process-ensemble.ts";
+import { InProcessEnsemble } from "./in-process-ensemble.ts";
 
 const SESSIONS = 50;
 const OUTSTANDING = 50;
@@ -23,7 +23,7 @@ class Client {
   replies = 0;
   readonly #send: (chunk: Buffer) => void;
 
-  constructor(world: MiniWorld, server: number) {
+  constructor(world: InProcessEnsemble, server: number) {
     this.#send = world.connect(server, (bytes) => this.#receive(bytes));
     this.#send(connectFrame(30_000));
     world.run();
@@ -42,8 +42,7 @@ class Client {
 }
 
 function measure(name: string, servers: number, readPercent: number, mix = SMALL): void {
-  const world = new MiniWorld(servers);
-  world.start();
+  const world = new InProcessEnsemble(servers);
   const creator = new Client(world, world.leader);
   const nodes = preparingRing({ ...mix, readPercent: 0 });
   for (let from = 0; from < nodes.length; from += CREATED_AT_ONCE) {

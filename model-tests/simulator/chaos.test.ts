@@ -4,10 +4,10 @@ import { chaos } from "./chaos.ts";
 // A short part of `npm run simulate`. Seeds that once failed come first, with the cause in a comment.
 const SEEDS = [
   1, // election: every vote was answered by a broadcast
-  12, // simulator: a disk that was busy in an earlier life was never driven again
+  5, // simulator: a disk that was busy in an earlier life was never driven again
   2,
   3,
-  5,
+  12,
 ];
 
 test.each(SEEDS)(

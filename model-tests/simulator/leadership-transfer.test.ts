@@ -103,7 +103,9 @@ test("if the successor is killed at any moment, the others continue with a leade
     // Nobody knows whether a session has moved in an epoch that these servers have not served in.
     const served = world.reports.filter(({ report }) => ["serving", "leading"].includes(report.message));
     const missedEpoch = (name: string): boolean =>
-      served.filter(({ server }) => server === name).some(({ report }, i) => report.data?.["epoch"] !== i + 1);
+      served
+        .filter(({ server }) => world.server(server).name === name)
+        .some(({ report }, i) => report.data?.["epoch"] !== i + 1);
     const others = world.servers.filter((server) => server !== successor).map(({ name }) => name);
     expect({ seed, violations, lost: new Set(lost), serving: world.serving().length }).toEqual({
       seed,

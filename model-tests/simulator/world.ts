@@ -6,15 +6,11 @@
 import { connect } from "../../src/client/connect.ts";
 import type { ClientObserver } from "../../src/client/observer.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import type { Report } from "../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
-import { clientWorld } from "../../src/testing/host/client-world.ts";
-import { VirtualClock } from "../../src/testing/host/clock.ts";
-import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
-import { SimNetwork } from "../../src/testing/host/network.ts";
-import { SimServer } from "../../src/testing/host/sim-server.ts";
-import { Random } from "../../src/testing/random.ts";
+import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
+import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 
 export interface WorldOptions {
@@ -44,55 +40,25 @@ export interface WorldClientOptions {
   readonly observer?: ClientObserver;
 }
 
-const CLIENT_PORT = 2181;
-
-export class World {
-  readonly clock = new VirtualClock();
-  readonly random: Random;
-  readonly network: SimNetwork;
-  readonly servers: readonly SimServer[];
-  /** `s1:2181,s2:2181,…` */
-  readonly connectString: string;
-  readonly reports: { readonly atMs: number; readonly server: string; readonly report: Report }[] = [];
+export class World extends SimEnsemble {
   readonly #options: WorldOptions;
   #clients = 0;
 
   constructor(options: WorldOptions) {
+    super(options.seed, options.network ?? { minDelayMs: 0.1, maxDelayMs: 1 });
     this.#options = options;
-    const random = new Random(options.seed);
-    this.random = random;
-    const { clock } = this;
-    const network: NonNullable<WorldOptions["network"]> = options.network ?? { minDelayMs: 0.1, maxDelayMs: 1 };
-    this.network = new SimNetwork({ clock, random, ...network });
+    const { observed, traced, disk = { minDelayMs: 0.1, maxDelayMs: 2 } } = options;
     const total = options.servers + (options.observers ?? 0);
-    const disk = options.disk ?? { minDelayMs: 0.1, maxDelayMs: 2 };
-    const servers: SimServer[] = [];
     const first = Array.from({ length: options.listed ?? total }, (_, i) => i + 1);
     for (let id = 1; id <= total; id++) {
-      servers.push(
-        new SimServer({
-          ...(options.listed === undefined ? {} : { name: `s${id}` }),
-          config: configOf(id, first.includes(id) ? first : [...first, id], options),
-          clock,
-          network: this.network,
-          disk: new FakeDisk({ random }),
-          random,
-          memory: poisonedMemory(clock, random, network.torn === true),
-          diskDelayMs: () => disk.minDelayMs + random.next() * (disk.maxDelayMs - disk.minDelayMs),
-          report: (server, report) => this.reports.push({ atMs: clock.nowMs, server: server.name, report }),
-          ...(options.observed === undefined ? {} : { observed: options.observed }),
-          ...(options.traced === undefined ? {} : { traced: options.traced }),
-        }),
-      );
+      this.add({
+        config: configOf(id, first.includes(id) ? first : [...first, id], options),
+        memory: poisonedMemory(this.clock, this.random, options.network?.torn === true),
+        diskDelayMs: () => disk.minDelayMs + this.random.next() * (disk.maxDelayMs - disk.minDelayMs),
+        observed,
+        traced,
+      });
     }
-    this.servers = servers;
-    this.connectString = servers.map((server) => `${server.name}:${CLIENT_PORT}`).join(",");
-  }
-
-  server(id: number): SimServer {
-    const server = this.servers[id - 1];
-    if (server === undefined) throw new RangeError(`There is no server ${id}.`);
-    return server;
   }
 
   start(): void {
@@ -107,25 +73,13 @@ export class World {
   client(options: WorldClientOptions = {}): ZooKeeper {
     this.#clients++;
     const host = options.name ?? `c${this.#clients}`;
-    const { clock, network, random } = this;
-    const world = clientWorld({ clock, network, random, host: () => host });
     return connect(options.servers ?? this.connectString, {
       timeoutMs: options.timeoutMs ?? 10_000,
       readOnly: options.readOnly ?? false,
       shuffle: false,
-      world,
+      world: this.clientWorld({ host: () => host }),
       ...(options.observer === undefined ? {} : { observer: options.observer }),
     });
-  }
-
-  /** The serving leader with the highest epoch, if there is one. */
-  leader(): SimServer | undefined {
-    const leading = this.servers.filter((server) => server.server?.member.peer.matches("leading.broadcast"));
-    return leading.sort((a, b) => epochOf(b) - epochOf(a))[0];
-  }
-
-  serving(): SimServer[] {
-    return this.servers.filter(({ server }) => server !== null && server.view.mode() !== null);
   }
 
   /** Advances virtual time, and executes promise callbacks of clients in between. */
@@ -165,7 +119,7 @@ export class World {
     return this.reports
       .filter(({ report }) => report.level === "error" || report.message.startsWith("an event that its chart"))
       .map(
-        ({ atMs, server, report }) => `${atMs.toFixed(1)} ${server} ${report.message} ${JSON.stringify(report.data)}`,
+        ({ atMs, server, report }) => `${atMs.toFixed(1)} s${server} ${report.message} ${JSON.stringify(report.data)}`,
       );
   }
 }
@@ -173,10 +127,6 @@ export class World {
 /** Clients use microtasks; a few rounds are sufficient for chained promises. */
 async function settled(): Promise<void> {
   for (let i = 0; i < 4; i++) await Promise.resolve();
-}
-
-function epochOf(server: SimServer): number {
-  return server.server?.member.peer.context.newEpoch ?? 0;
 }
 
 function configOf(id: number, members: readonly number[], options: WorldOptions): ServerConfig {

@@ -12,18 +12,16 @@
 
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { type ClientOptions, connect } from "../client/connect.ts";
-import type { ClientInputs } from "../client/io.ts";
+import type { ClientInputs, ClientWorld } from "../client/io.ts";
 import { registerWorld } from "../client/world-registry.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
 import { type Duration, milliseconds } from "./duration.ts";
 import { CLIENT_PORT, memberConfig } from "./ensemble-config.ts";
 import { PassingClock } from "./host/auto-advancing-clock.ts";
-import { clientWorld } from "./host/client-world.ts";
-import { FakeDisk } from "./host/fake-disk.ts";
-import { SimNetwork } from "./host/network.ts";
-import { SimServer } from "./host/sim-server.ts";
-import { Random } from "./random.ts";
+import type { FakeDisk } from "./host/fake-disk.ts";
+import { SimEnsemble } from "./host/sim-ensemble.ts";
+import type { SimServer } from "./host/sim-server.ts";
 import { type Gateway, openGateways } from "./system/ports.ts";
 import { everyMoment } from "./system/real-time.ts";
 import { fillTree, readTree, type Tree } from "./tree.ts";
@@ -73,8 +71,7 @@ export class TestEnsemble implements AsyncDisposable {
   readonly connectString: string;
   readonly seed: number;
   readonly #clock: PassingClock;
-  readonly #network: SimNetwork;
-  readonly #servers: readonly SimServer[];
+  readonly #sim: SimEnsemble;
   readonly #slownessMs = new Map<number, number>();
   readonly #release: () => void;
   readonly #gateways: readonly Gateway[];
@@ -113,37 +110,26 @@ export class TestEnsemble implements AsyncDisposable {
 
   private constructor(options: EnsembleOptions, gateways: readonly Gateway[]) {
     const { servers: voters = 1, observers = 0, seed = 1, config = "" } = options;
-    const random = new Random(seed);
     const clients = new Set<ClientInputs>();
     const clock = new PassingClock(() => {
       for (const client of clients) if (client.pending > 0) return true;
       return false;
     });
-    const network = new SimNetwork({ clock, random, minDelayMs: 0, maxDelayMs: 0 });
+    this.#sim = new SimEnsemble(seed, { minDelayMs: 0, maxDelayMs: 0 }, clock);
     this.seed = seed;
     this.#clock = clock;
-    this.#network = network;
     this.#gateways = gateways;
-    this.#servers = Array.from({ length: voters + observers }, (_, index) => {
-      const id = index + 1;
-      return new SimServer({
+    for (let id = 1; id <= voters + observers; id++) {
+      this.#sim.add({
         config: memberConfig(id, voters, observers, config),
-        clock,
-        network,
-        random,
-        disk: new FakeDisk({ random }),
         diskDelayMs: () => this.#slownessMs.get(id) ?? 0,
         startMs: 10,
-        report: () => {},
       });
-    });
+    }
     const name = `ensemble-${++ensembles}.test`;
-    const hosts = this.#servers.map((server) => `${server.name}.${name}`);
+    const hosts = this.#sim.servers.map((server) => `${server.name}.${name}`);
     let opened = 0;
-    const world = clientWorld({
-      clock,
-      network,
-      random,
+    const world = this.#sim.clientWorld({
       host: () => `client-${++opened}`,
       // All other names refer to the first server.
       resolve: (host) => (host.endsWith(name) ? (host.split(".")[0] as string) : "s1"),
@@ -155,17 +141,18 @@ export class TestEnsemble implements AsyncDisposable {
     // Keeps the environment alive as long as the ensemble, since the registry refers to it weakly.
     this.#world = world;
     this.#release = registerWorld([...hosts, ...(options.hosts ?? [])], world);
-    for (const [index, gateway] of gateways.entries()) gateway.open(network, clock, `s${index + 1}:${CLIENT_PORT}`);
+    for (const [index, gateway] of gateways.entries())
+      gateway.open(this.#sim.network, clock, `s${index + 1}:${CLIENT_PORT}`);
     const addresses =
       gateways.length > 0 ? gateways.map(({ address }) => address) : hosts.map((host) => `${host}:${CLIENT_PORT}`);
     this.connectString = addresses.join(",");
     this.#internalAddress = hosts.map((host) => `${host}:${CLIENT_PORT}`).join(",");
-    for (const server of this.#servers) server.start();
+    for (const server of this.#sim.servers) server.start();
     if (!clock.untilNow(() => this.#allServe(), READY_WITHIN_MS)) throw new Error(`No leader. ${this.#complaints()}`);
     if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
   }
 
-  readonly #world: ReturnType<typeof clientWorld>;
+  readonly #world: ClientWorld;
   readonly #internalAddress: string;
 
   // ---- clients
@@ -190,14 +177,14 @@ export class TestEnsemble implements AsyncDisposable {
   /** Breaks a client's connection and resolves when the client has noticed. It then reconnects to another server. */
   async drop(session: Session): Promise<void> {
     const host = this.#hostOf(idOf(session));
-    for (const server of this.#servers) this.#network.reset(host, server.name);
+    for (const server of this.#sim.servers) this.#sim.network.reset(host, server.name);
     await this.advance(0);
   }
 
   /** Disconnects a client from all servers until `heal`. */
   isolate(session: Session): void {
     const host = this.#hostOf(idOf(session));
-    for (const server of this.#servers) this.#cut(host, server.name);
+    for (const server of this.#sim.servers) this.#cut(host, server.name);
   }
 
   // ---- time
@@ -232,23 +219,23 @@ export class TestEnsemble implements AsyncDisposable {
 
   /** Like `kill -9`; with `power`, unsynced data on its disk is lost too. Its clients reconnect to other servers. */
   kill(server: number, { power = false } = {}): void {
-    this.#server(server).crash(power);
+    this.#sim.server(server).crash(power);
   }
 
   /** Starts a server that was killed or has stopped, with the content of its disk. */
   restart(server: number): void {
-    const member = this.#server(server);
+    const member = this.#sim.server(server);
     if (member.running) member.crash(false);
     member.start();
   }
 
   /** Like SIGSTOP: the server keeps its connections but does not respond until `resume`. */
   pause(server: number): void {
-    this.#server(server).pause();
+    this.#sim.server(server).pause();
   }
 
   resume(server: number): void {
-    this.#server(server).resume();
+    this.#sim.server(server).resume();
   }
 
   /** Blocks all traffic between servers of different groups until `heal`. Clients still reach all servers. */
@@ -256,29 +243,30 @@ export class TestEnsemble implements AsyncDisposable {
     for (const group of groups) {
       for (const other of groups) {
         if (group === other) continue;
-        for (const a of group) for (const b of other) this.#network.cut(this.#server(a).name, this.#server(b).name);
+        for (const a of group)
+          for (const b of other) this.#sim.network.cut(this.#sim.server(a).name, this.#sim.server(b).name);
       }
     }
   }
 
   /** Ends every partition and isolation. */
   heal(): void {
-    this.#network.heal();
+    this.#sim.network.heal();
   }
 
   /** Makes every operation on the server's disk take this long; 0 restores normal speed. */
   slowDisk(server: number, duration: Duration): void {
-    this.#slownessMs.set(this.#server(server).id, milliseconds(duration));
+    this.#slownessMs.set(this.#sim.server(server).id, milliseconds(duration));
   }
 
   /** Makes writes to the server's disk fail because it is full; `false` frees space. */
   fullDisk(server: number, full = true): void {
-    this.#server(server).disk.capacityBytes = full ? 0 : Number.POSITIVE_INFINITY;
+    this.#sim.server(server).disk.capacityBytes = full ? 0 : Number.POSITIVE_INFINITY;
   }
 
   /** Messages that a server has logged, including the reason if it stopped by itself. */
   log(server: number): readonly string[] {
-    const { reports, exit } = this.#server(server);
+    const { reports, exit } = this.#sim.server(server);
     const lines = reports.map(
       ({ level, message, data }) => `${level} ${message}${data === undefined ? "" : ` ${JSON.stringify(data)}`}`,
     );
@@ -301,7 +289,7 @@ export class TestEnsemble implements AsyncDisposable {
 
   /** The present state of all servers. */
   snapshot(): EnsembleSnapshot {
-    return { disks: this.#servers.map((server) => server.disk.clone()) };
+    return { disks: this.#sim.servers.map((server) => server.disk.clone()) };
   }
 
   /**
@@ -310,11 +298,11 @@ export class TestEnsemble implements AsyncDisposable {
    */
   async reset(snapshot: EnsembleSnapshot | null = this.#beginning): Promise<void> {
     if (snapshot === null) throw new Error("The ensemble has not started yet.");
-    this.#network.heal();
+    this.#sim.network.heal();
     this.#slownessMs.clear();
-    const epoch = Math.max(...this.#servers.map(({ disk }) => epochOn(disk)));
-    for (const server of this.#servers) server.crash(false);
-    for (const [index, server] of this.#servers.entries()) {
+    const epoch = Math.max(...this.#sim.servers.map(({ disk }) => epochOn(disk)));
+    for (const server of this.#sim.servers) server.crash(false);
+    for (const [index, server] of this.#sim.servers.entries()) {
       server.disk.restore(snapshot.disks[index] as FakeDisk);
       // The new epoch must be later than any that clients have seen; otherwise they refuse to connect to a server that
       // is behind.
@@ -333,7 +321,7 @@ export class TestEnsemble implements AsyncDisposable {
     this.#stopped = true;
     this.#stopClock();
     this.#release();
-    for (const server of this.#servers) server.crash(false);
+    for (const server of this.#sim.servers) server.crash(false);
     await Promise.all(this.#gateways.map((gateway) => gateway.close()));
   }
 
@@ -354,34 +342,27 @@ export class TestEnsemble implements AsyncDisposable {
     await this.#client().connected();
   }
 
-  #server(id: number): SimServer {
-    const server = this.#servers[id - 1];
-    if (server === undefined) throw new RangeError(`There is no server ${id}; they are 1 to ${this.#servers.length}.`);
-    return server;
-  }
-
   #leader(): SimServer | undefined {
-    const leading = this.#servers.filter(({ server }) => server?.view.mode() === "leader");
-    return leading.sort((a, b) => epochOf(b) - epochOf(a))[0];
+    return this.#sim.leader(({ server }) => server?.view.mode() === "leader");
   }
 
   #allServe(): boolean {
-    return this.#servers.every(({ server }) => server !== null && server.view.mode() !== null);
+    return this.#sim.serving().length === this.#sim.servers.length;
   }
 
   #settled(): boolean {
     if (this.#leader() === undefined) return false;
-    return this.#servers.every((member) => !member.running || member.server?.view.mode() !== null);
+    return this.#sim.servers.every((member) => !member.running || member.server?.view.mode() !== null);
   }
 
   #cut(a: string, b: string): void {
-    this.#network.cut(a, b);
-    this.#network.cut(b, a);
+    this.#sim.network.cut(a, b);
+    this.#sim.network.cut(b, a);
   }
 
   /** Host of a session's client in the simulated network. */
   #hostOf(id: SessionId): string {
-    for (const { server, peers } of this.#servers) {
+    for (const { server, peers } of this.#sim.servers) {
       for (const { sessionId, remote } of server?.view.connections() ?? []) {
         const host = peers.get(remote.port);
         if (sessionId === id && host !== undefined) return host;
@@ -391,7 +372,7 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   #complaints(): string {
-    return this.#servers.map(({ id }) => `Server ${id}: ${this.log(id).slice(-3).join("; ")}`).join("\n");
+    return this.#sim.servers.map(({ id }) => `Server ${id}: ${this.log(id).slice(-3).join("; ")}`).join("\n");
   }
 }
 
@@ -406,10 +387,6 @@ function epochOn(disk: FakeDisk): number {
 function raiseEpoch(disk: FakeDisk, file: string, epoch: number): void {
   const text = disk.files("snap").get(file)?.toString() ?? "";
   disk.put("snap", file, Buffer.from(text.replace(/^\d*/, String(epoch))));
-}
-
-function epochOf(server: SimServer): number {
-  return server.server?.member.peer.context.newEpoch ?? 0;
 }
 
 function idOf(session: Session): SessionId {

@@ -228,7 +228,7 @@ export class RealMember {
   }
 
   fire(prefix: string): boolean {
-    const id = [...this.#lone.timers.keys()].find((timer) => timer.startsWith(prefix));
+    const id = [...this.#lone.host.timers.keys()].find((timer) => timer.startsWith(prefix));
     const fired = id !== undefined && this.#lone.fire(id);
     this.look();
     return fired;

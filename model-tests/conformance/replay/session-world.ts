@@ -69,7 +69,7 @@ export class RealSessions {
     this.#ensemble = new RealEnsemble({ servers: 3, config, pings: true, disk: freshDisk }, (member, socket, bytes) =>
       this.#told(member, socket, bytes),
     );
-    for (const { world } of this.#ensemble.members) world.nowMs = BEGIN_MS;
+    for (const { world } of this.#ensemble.members) world.clock.nowMs = BEGIN_MS;
     this.#ensemble.bringUp(LEADER, FOLLOWERS);
     this.#open();
     this.clients = bounds.scripts.map((_, i) => new ClientCore((i % 2) + 1, (hex) => hex));
@@ -266,7 +266,7 @@ export class RealSessions {
     const leader = this.#ensemble.member(LEADER);
     this.#ensemble.died(LEADER);
     leader.crash(kept);
-    leader.world.nowMs = this.#nowMs;
+    leader.world.clock.nowMs = this.#nowMs;
     for (const link of [...this.#ensemble.links]) this.#ensemble.close(link, "learner");
     this.#ensemble.gather();
     for (const s of FOLLOWERS) this.#ensemble.member(s).answerAll();
@@ -300,7 +300,7 @@ export class RealSessions {
     this.#gather();
     this.#nowMs += TICK_MS;
     const leader = this.#ensemble.member(LEADER);
-    leader.world.nowMs = this.#nowMs;
+    leader.world.clock.nowMs = this.#nowMs;
     leader.fire("tick");
     this.#gather();
   }

@@ -6,7 +6,7 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { EntryMemory } from "../../server/replication/entry-memory.ts";
 import type { VirtualClock } from "../host/clock.ts";
-import type { MemoryRules, SocketWrites } from "../host/sim-server.ts";
+import type { MemoryRules, SocketWrites } from "../host/sim-host.ts";
 import type { Random } from "../random.ts";
 
 /** A byte that occurs in no request of the tests. */

@@ -3,16 +3,11 @@
  * follows from the seed and the actions, so a scenario can be written as a short text.
  */
 
+import type { ClientWorld } from "../../client/io.ts";
 import { registerWorld } from "../../client/world-registry.ts";
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
-import type { Report } from "../../common/io/environment.ts";
-import { CLIENT_PORT, memberConfig } from "../../testing/ensemble-config.ts";
-import { clientWorld } from "../../testing/host/client-world.ts";
-import { VirtualClock } from "../../testing/host/clock.ts";
-import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { SimNetwork } from "../../testing/host/network.ts";
-import { SimServer } from "../../testing/host/sim-server.ts";
-import { Random } from "../../testing/random.ts";
+import { memberConfig } from "../../testing/ensemble-config.ts";
+import { SimEnsemble } from "../../testing/host/sim-ensemble.ts";
 import { type Message, messageOf } from "./messages.ts";
 
 export type Action =
@@ -40,58 +35,39 @@ const DISK_MS = 2;
 const REMEMBERED_MS = 60_000;
 const MOST_MESSAGES = 4000;
 
-export class LabWorld {
+export class LabWorld extends SimEnsemble {
   readonly seed: number;
-  readonly clock = new VirtualClock();
   readonly film = new ChartHistory();
-  readonly servers: readonly SimServer[];
-  /** `s1:2181,s2:2181`, for the shell's client. */
-  readonly connectString: string;
   readonly messages: Message[] = [];
-  readonly reports: { readonly atMs: number; readonly server: number; readonly report: Report }[] = [];
   readonly cuts = new Set<string>();
   readonly paused = new Set<number>();
   readonly slow = new Map<number, number>();
-  readonly #network: SimNetwork;
-  readonly #world: ReturnType<typeof clientWorld>;
+  readonly #world: ClientWorld;
   readonly #release: () => void;
   /** Whether a client has received something to which the application has not reacted yet. */
   #told = false;
 
   constructor({ seed, servers, traced }: WorldOptions) {
+    super(seed, { ...NETWORK, observed: (sent) => this.#sent(messageOf(sent)) });
     this.seed = seed;
-    const random = new Random(seed);
-    const { clock, film } = this;
-    this.#network = new SimNetwork({ clock, random, ...NETWORK, observed: (sent) => this.#sent(messageOf(sent)) });
-    this.servers = Array.from(
-      { length: servers },
-      (_, index) =>
-        new SimServer({
-          config: memberConfig(index + 1, servers, 0, CONFIG),
-          clock,
-          network: this.#network,
-          disk: new FakeDisk({ random }),
-          random,
-          diskDelayMs: () => this.slow.get(index + 1) ?? DISK_MS,
-          report: (server, report) => this.reports.push({ atMs: clock.nowMs, server: server.id, report }),
-          traced: (id, line) => {
-            film.line(id, line);
-            traced?.(id, line);
-          },
-        }),
-    );
+    for (let id = 1; id <= servers; id++) {
+      this.add({
+        config: memberConfig(id, servers, 0, CONFIG),
+        diskDelayMs: () => this.slow.get(id) ?? DISK_MS,
+        traced: (server, line) => {
+          this.film.line(server, line);
+          traced?.(server, line);
+        },
+      });
+    }
     const hosts = this.servers.map((server) => server.name);
-    this.#world = clientWorld({
-      clock,
-      network: this.#network,
-      random,
+    this.#world = this.clientWorld({
       host: () => SHELL,
       told: () => {
         this.#told = true;
       },
     });
     this.#release = registerWorld(hosts, this.#world);
-    this.connectString = hosts.map((host) => `${host}:${CLIENT_PORT}`).join(",");
     for (const server of this.servers) server.start();
   }
 
@@ -99,19 +75,19 @@ export class LabWorld {
   act(action: Exclude<Action, { do: "type" }>): void {
     switch (action.do) {
       case "kill":
-        this.#server(action.server).crash(false);
+        this.server(action.server).crash(false);
         this.paused.delete(action.server);
         this.film.ended(action.server, this.clock.nowMs);
         return;
       case "start":
-        if (!this.#server(action.server).running) this.#server(action.server).start();
+        if (!this.server(action.server).running) this.server(action.server).start();
         return;
       case "pause":
-        this.#server(action.server).pause();
+        this.server(action.server).pause();
         this.paused.add(action.server);
         return;
       case "resume":
-        this.#server(action.server).resume();
+        this.server(action.server).resume();
         this.paused.delete(action.server);
         return;
       case "slowDisk":
@@ -120,11 +96,11 @@ export class LabWorld {
         return;
       case "cut":
       case "join": {
-        const [a, b] = action.between.map((id) => this.#server(id).name) as [string, string];
-        if (action.do === "join") this.#network.join(a, b);
+        const [a, b] = action.between.map((id) => this.server(id).name) as [string, string];
+        if (action.do === "join") this.network.join(a, b);
         else {
-          this.#network.cut(a, b);
-          this.#network.cut(b, a);
+          this.network.cut(a, b);
+          this.network.cut(b, a);
         }
         const cable = cableOf(action.between);
         if (action.do === "join") this.cuts.delete(cable);
@@ -157,12 +133,6 @@ export class LabWorld {
   stop(): void {
     this.#release();
     for (const server of this.servers) if (server.running) server.crash(false);
-  }
-
-  #server(id: number): SimServer {
-    const server = this.servers[id - 1];
-    if (server === undefined) throw new RangeError(`There is no server ${id}.`);
-    return server;
   }
 
   #sent(message: Message | null): void {

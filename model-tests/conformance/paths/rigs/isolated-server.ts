@@ -5,7 +5,7 @@
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "../../../../src/common/io/disk-io.ts";
-import type { Effect, Effects, Input } from "../../../../src/common/io/inputs-and-effects.ts";
+import type { Effect, Input } from "../../../../src/common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import {
   PacketType,
@@ -13,9 +13,10 @@ import {
   QuorumPacketDecoder,
   writeQuorumPacket,
 } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { Server } from "../../../../src/server/server.ts";
-import { repeatable } from "../../../../src/testing/host/cryptography.ts";
+import type { Server } from "../../../../src/server/server.ts";
+import { VirtualClock } from "../../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
+import { SimHost } from "../../../../src/testing/host/sim-host.ts";
 import { parsedConfig } from "./parsed-config.ts";
 
 export type Line = readonly [number, string, ...unknown[]];
@@ -29,50 +30,40 @@ export interface ChartLine {
 export class LoneServer {
   readonly server: Server;
   readonly disk: FakeDisk;
-  nowMs = 1000;
+  /** It never runs its events; tests set the time and fire timers themselves. */
+  readonly clock = new VirtualClock();
   /** Disk operations without an answer, oldest first. */
   readonly underWay: DiskEffect[] = [];
   /** Number of answered disk operations. */
   answered = 0;
-  readonly timers = new Map<string, number>();
   readonly effects: Effect[] = [];
   readonly lines: Line[] = [];
-  /** Sockets that the server has requested: socket → "host:port". */
-  readonly dialled = new Map<number, string>();
+  readonly host: SimHost;
   #answer: DiskInput | null = null;
-  #nextAccepted = 1;
 
   constructor(id: number, config: readonly string[], disk: FakeDisk) {
     this.disk = disk;
     disk.attach((input) => {
       this.#answer = input;
     });
-    this.server = new Server({
+    this.clock.nowMs = 1000;
+    this.host = new SimHost({
+      name: `s${id}`,
       config: parsedConfig(id, config),
-      host: {
-        environment: () => [],
-        lastSnapshot: () => null,
-        dataDirSize: () => 0,
-        logDirSize: () => 0,
-        openFileDescriptors: () => -1,
-        maxFileDescriptors: () => -1,
-      },
-      traced: (line) => void this.lines.push(JSON.parse(line) as Line),
-      cryptography: repeatable,
-      environment: {
-        monotonicMs: () => this.nowMs,
-        wallMs: () => 1_767_225_600_000 + this.nowMs,
-        random: () => 0.5,
-      },
+      clock: this.clock,
+      network: null,
+      random: () => 0.5,
+      disk: (effect) => this.underWay.push(effect),
+      observed: (_, effects) => this.effects.push(...effects),
+      traced: (line) => this.lines.push(JSON.parse(line) as Line),
     });
+    this.server = this.host.server;
   }
 
   /** Passes one input and ends the turn. */
   input(input: Input): void {
-    const effects: Effects = [];
-    this.server.step(input, effects);
-    this.server.step({ type: "TURN_ENDED" }, effects);
-    for (const effect of effects) this.#perform(effect);
+    this.host.input(input);
+    this.host.endTurn();
   }
 
   /** Answers the oldest operation that `which` selects. @returns false if there is none */
@@ -99,15 +90,8 @@ export class LoneServer {
   }
 
   accept(port: "client" | "election" | "quorum"): number {
-    const socket = this.#nextAccepted;
-    this.#nextAccepted += 2;
-    this.input({
-      type: "SOCKET_ACCEPTED",
-      socket,
-      port,
-      remote: { host: "127.0.0.1", port: 40_000 + socket },
-      tls: null,
-    });
+    const socket = this.host.accept(port, "test", null);
+    this.host.endTurn();
     return socket;
   }
 
@@ -117,7 +101,7 @@ export class LoneServer {
 
   /** @returns whether the timer was running */
   fire(id: string): boolean {
-    if (!this.timers.delete(id)) return false;
+    if (!this.host.timers.delete(id)) return false;
     this.input({ type: "TIMER", id });
     return true;
   }
@@ -128,30 +112,6 @@ export class LoneServer {
 
   takeLines(): Line[] {
     return this.lines.splice(0);
-  }
-
-  #perform(effect: Effect): void {
-    this.effects.push(effect);
-    switch (effect.type) {
-      case "timer.set":
-        this.timers.set(effect.id, effect.delayMs);
-        return;
-      case "timer.clear":
-        this.timers.delete(effect.id);
-        return;
-      case "socket.connect":
-        this.dialled.set(effect.socket, `${effect.host}:${effect.port}`);
-        return;
-      case "disk.list":
-      case "disk.read":
-      case "disk.write":
-      case "disk.rename":
-      case "disk.remove":
-      case "disk.truncate":
-        this.underWay.push(effect);
-        return;
-      default:
-    }
   }
 }
 

@@ -116,7 +116,7 @@ export class PeerRig extends RecordingRig {
       case "ELECTED":
         return this.#elect(event.leader);
       case "LEADER_MISSED":
-        world.nowMs += TICK_MS;
+        world.clock.nowMs += TICK_MS;
         world.input({ type: "TIMER", id: "tick" });
         return this.#told(event.type) ? null : "its tree may show what no quorum has";
       case "LEADER_CONNECTED":
