@@ -15,7 +15,8 @@ export interface QuorumConfig {
   readonly groups?: readonly (readonly ServerId[])[];
   readonly weights?: Readonly<Record<number, number>>;
   /**
-   * During a membership change: a quorum of each of these is needed too, so that no two lists can decide independently.
+   * During a membership change: a quorum of each of these is needed too, so that no two configurations can decide
+   * independently.
    */
   readonly also?: readonly QuorumConfig[];
 }

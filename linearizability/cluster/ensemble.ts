@@ -21,7 +21,7 @@ export interface EnsembleOptions {
   readonly settings?: readonly string[];
   /** Additional lines for one server, whose data is in `home`. */
   readonly ownSettings?: (server: ServerPorts & { readonly home: string }) => readonly string[];
-  /** Whether the server list is in a separate file, as Apache writes it if the membership can change. */
+  /** Whether the configuration is in a separate file, as Apache writes it if the membership can change. */
   readonly dynamicConfigFile?: boolean;
   /** Ids of observers. */
   readonly observers?: readonly number[];

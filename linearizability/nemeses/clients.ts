@@ -5,33 +5,33 @@ import { attempt, SESSION_MS } from "../workloads/workload-context.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 
 const STORM = 60;
-const STRANGERS = 40;
+const PROBES = 40;
 
 const storm: Nemesis = {
   name: "connection-storm",
   about: "many sessions open and close at the same time, along with connections that send nothing or random bytes",
   kind: "clients",
   strike: async (field, holdMs) => {
-    const strangers: Socket[] = [];
-    await field.fault(field.cluster.ids, `${STORM} sessions and ${STRANGERS} strangers at a time`, {
+    const probes: Socket[] = [];
+    await field.fault(field.cluster.ids, `${STORM} sessions and ${PROBES} connections without a session at a time`, {
       inject: () => {},
       during: async () => {
         const untilMs = performance.now() + holdMs;
         while (!field.over && field.stage.running && performance.now() < untilMs) {
-          for (let i = 0; i < STRANGERS; i++) strangers.push(stranger(field));
+          for (let i = 0; i < PROBES; i++) probes.push(probe(field));
           await Promise.all(Array.from({ length: STORM }, () => visit(field)));
-          for (const socket of strangers.splice(0)) socket.destroy();
+          for (const socket of probes.splice(0)) socket.destroy();
         }
       },
       heal: () => {
-        for (const socket of strangers) socket.destroy();
+        for (const socket of probes) socket.destroy();
       },
     });
   },
 };
 
 /** A client that never opens a session, since the history would not contain it. */
-function stranger(field: Field): Socket {
+function probe(field: Field): Socket {
   const link = field.random.pick(field.cluster.network.clientLinks);
   const socket = connect({ host: "127.0.0.1", port: link.port });
   socket.on("error", () => {});

@@ -1,5 +1,5 @@
 /**
- * Changes of membership: server lists that shrink and grow by restarts, and foreign servers that claim to be members.
+ * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that claim to be members.
  */
 import { nonsense, say } from "../../src/testing/support/invalid-messages.ts";
 import { PEER_PORTS } from "../cluster/network/network.ts";
@@ -7,11 +7,11 @@ import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
-const STRANGERS = 6;
+const UNKNOWN_PEERS = 6;
 
 /**
- * Restarts servers one after the other with another list, some by kill -9 and some before the previous one serves
- * again.
+ * Restarts servers one after the other with another configuration, some by kill -9 and some before the previous one
+ * serves again.
  */
 async function restartWith(field: Field, members: readonly ServerProcess[], listed: readonly number[]): Promise<void> {
   for (const member of field.random.shuffled(members)) {
@@ -26,7 +26,7 @@ async function restartWith(field: Field, members: readonly ServerProcess[], list
 const resize: Nemesis = {
   name: "resize",
   about:
-    "the ensemble shrinks to a majority of its servers and grows again, by restarts with a new server list in random order",
+    "the ensemble shrinks to a majority of its servers and grows again, by restarts with a new configuration in random order",
   kind: "process",
   changesLeader: true,
   exclusive: true,
@@ -52,8 +52,8 @@ const resize: Nemesis = {
   },
 };
 
-const strangers: Nemesis = {
-  name: "strangers",
+const unknownPeers: Nemesis = {
+  name: "unknown-peers",
   about:
     "foreign connections to the ports between servers: random bytes, ids of running servers, impossible epochs and rounds",
   kind: "network",
@@ -64,15 +64,16 @@ const strangers: Nemesis = {
       const { ports } = random.pick(cluster.servers);
       return say(ports[port], nonsense(port, cluster.ids, random));
     };
-    await field.fault(cluster.ids, `${STRANGERS} strangers at a time at the ports between servers`, {
+    await field.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
       inject: () => {},
       during: async () => {
         const untilMs = performance.now() + holdMs;
-        while (!field.over && performance.now() < untilMs) await Promise.all(Array.from({ length: STRANGERS }, one));
+        while (!field.over && performance.now() < untilMs)
+          await Promise.all(Array.from({ length: UNKNOWN_PEERS }, one));
       },
       heal: () => {},
     });
   },
 };
 
-export const MEMBERSHIP_NEMESES: readonly Nemesis[] = [resize, strangers];
+export const MEMBERSHIP_NEMESES: readonly Nemesis[] = [resize, unknownPeers];

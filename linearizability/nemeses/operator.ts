@@ -9,8 +9,8 @@ import { startAll } from "./processes.ts";
 const CHANGED_WITHIN_MS = 20_000;
 const RETRY_MS = 200;
 
-const handOver: Nemesis = {
-  name: "hand-over",
+const transferLeadership: Nemesis = {
+  name: "leadership-transfer",
   about: "another server is made the leader, again and again (zoetrope lead)",
   kind: "process",
   changesLeader: true,
@@ -33,10 +33,10 @@ const handOver: Nemesis = {
       if (refusal === null) {
         done++;
         // Requests are not lost, so this is no fault that clients may notice.
-        const detail = `server ${leader.id} hands the leadership over to server ${successor.id}`;
+        const detail = `server ${leader.id} transfers the leadership to server ${successor.id}`;
         field.point([leader.id, successor.id], detail);
       }
-      // A successor that was too slow may be in step a moment later.
+      // A successor that was too slow may be caught up a moment later.
       await field.hold(refusal === null ? field.random.int(200, 1500) : RETRY_MS / 2);
     }
     if (done === 0 && refusal !== null) throw new Error(refusal);
@@ -71,7 +71,7 @@ const reconfig: Nemesis = {
   },
 };
 
-/** Repeats the request to the other servers until they accept it, for example because the new member is in step. */
+/** Repeats the request to the other servers until they accept it, for example because the new member is caught up. */
 async function reconfigured({ cluster }: Field, changed: ServerProcess, change: ReconfigOptions): Promise<void> {
   const others = cluster.servers.filter((member) => member !== changed);
   const zk = connect(others.map(({ ports }) => `127.0.0.1:${ports.client}`).join(","));
@@ -91,4 +91,4 @@ async function reconfigured({ cluster }: Field, changed: ServerProcess, change: 
   }
 }
 
-export const OPERATOR_NEMESES: readonly Nemesis[] = [handOver, reconfig];
+export const OPERATOR_NEMESES: readonly Nemesis[] = [transferLeadership, reconfig];

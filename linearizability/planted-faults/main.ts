@@ -88,7 +88,7 @@ async function tried(fault: PlantedFault): Promise<Outcome> {
 }
 
 function putIn({ file, before, after }: PlantedFault, build: string): void {
-  for (const room of ["spec", "src"]) cpSync(join(BUILD, room), join(build, room), { recursive: true });
+  for (const folder of ["spec", "src"]) cpSync(join(BUILD, folder), join(build, folder), { recursive: true });
   const path = join(build, file);
   const text = readFileSync(path, "utf8");
   if (text.split(before).length !== 2) throw new Error(`${file} does not hold ${JSON.stringify(before)} once`);

@@ -1,5 +1,5 @@
 /**
- * Mistakes that protocols for changing the members of an ensemble have had, planted in production's lists
+ * Mistakes that protocols for changing the members of an ensemble have had, planted in production's configurations
  * (src/server/replication/membership) and in their changes (src/server/replication/membership/live-reconfiguration.ts).
  */
 
@@ -7,7 +7,7 @@ import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
 import { type Membership, membershipText, parseMembership } from "../../src/server/config/ensemble/membership.ts";
 import { EnsembleMembership } from "../../src/server/replication/membership/ensemble-membership.ts";
-import { DecidingLists } from "../../src/server/replication/membership/joint-configuration.ts";
+import { JointConfiguration } from "../../src/server/replication/membership/joint-configuration.ts";
 import {
   LiveReconfiguration,
   type LiveReconfigurationOptions,
@@ -26,26 +26,26 @@ import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "../model
 import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 
-/** The new list alone decides from the proposal on. */
-class NewListOnly extends EnsembleMembership {
+/** The new configuration alone decides from the proposal on. */
+class NewConfigurationOnly extends EnsembleMembership {
   override propose(next: Membership): void {
     this.activate(membershipText(next), true);
   }
 }
 
-/** The old list alone decides about the change. */
-class OldListOnly extends EnsembleMembership {
+/** The old configuration alone decides about the change. */
+class OldConfigurationOnly extends EnsembleMembership {
   override propose(): void {}
 }
 
-/** Nobody remembers which list decided the present epoch. */
-class Forgetful extends DecidingLists {
+/** Nobody remembers which configuration decided the present epoch. */
+class Forgetful extends JointConfiguration {
   override besides(): readonly QuorumConfig[] {
     return [];
   }
 }
 
-/** The tree was loaded again, after a truncation: the list that it contained before stays in force. */
+/** The tree was loaded again, after a truncation: the configuration that it contained before stays in force. */
 class NeverUndone extends EnsembleMembership {
   override reloaded(text: string | null): void {
     const found = text === null ? null : parseMembership(text);
@@ -59,8 +59,9 @@ class StaysMember extends LiveReconfiguration {
     super(options);
     const { replica, config } = options;
     const { reconfigured } = replica;
-    replica.reconfigured = (list) => {
-      if (parseMembership(list)?.servers.some(({ id }) => id === config.serverId) === true) reconfigured(list);
+    replica.reconfigured = (configuration) => {
+      if (parseMembership(configuration)?.servers.some(({ id }) => id === config.serverId) === true)
+        reconfigured(configuration);
     };
   }
 }
@@ -79,7 +80,7 @@ class Overtaking extends ModelDisk {
   }
 }
 
-/** The version of the list is lost when it changes. */
+/** The version of the configuration is lost when it changes. */
 class Unversioned extends EnsembleMembership {
   override activate(text: string, committed: boolean): string | null {
     return super.activate(text.replace(/version=.*/, "version=0"), committed);
@@ -89,7 +90,7 @@ class Unversioned extends EnsembleMembership {
 /** A change that is logged and not applied takes no part in the next election. */
 class Unaware extends LiveReconfiguration {
   constructor(options: LiveReconfigurationOptions) {
-    super({ ...options, member: Object.create(options.member, { uncommittedList: { value: null } }) });
+    super({ ...options, member: Object.create(options.member, { uncommittedConfiguration: { value: null } }) });
   }
 }
 
@@ -100,7 +101,7 @@ class Persistent extends LiveReconfiguration {
   }
 }
 
-/** The leader serves, and changes the list, before a quorum has the initial history of its epoch. */
+/** The leader serves, and changes the configuration, before a quorum has the initial history of its epoch. */
 const hasty = peerMachine.provide({
   guards: { quorumSynced: ({ context }) => context.currentEpoch === context.newEpoch },
 });
@@ -122,94 +123,95 @@ function mutant(name: string, { parts, bounds, only = false, ...known }: Reconfi
 }
 
 export const RECONFIG_MUTANTS: readonly Mutant[] = [
-  mutant("a change needs only the new list", {
-    story: "The servers of the old list that have not heard of the change elect a leader without it.",
-    parts: { EnsembleMembership: NewListOnly },
+  mutant("a change needs only the new configuration", {
+    story: "The servers of the old configuration that have not heard of the change elect a leader without it.",
+    parts: { EnsembleMembership: NewConfigurationOnly },
     bounds: TWO_TO_THREE,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 6,
     only: true,
   }),
-  mutant("a change needs only the old list", {
-    story: "The new list decides from then on, and a quorum of it may lack the change.",
-    parts: { EnsembleMembership: OldListOnly },
+  mutant("a change needs only the old configuration", {
+    story: "The new configuration decides from then on, and a quorum of it may lack the change.",
+    parts: { EnsembleMembership: OldConfigurationOnly },
     bounds: ONE_TO_TWO,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 3,
   }),
-  mutant("an uncommitted list decides alone", {
-    story: "A server that has logged a change is elected by the new list, while the old one elects another leader.",
-    parts: { DecidingLists: Forgetful },
+  mutant("an uncommitted configuration decides alone", {
+    story:
+      "A server that has logged a change is elected by the new configuration, while the old one elects another leader.",
+    parts: { JointConfiguration: Forgetful },
     bounds: THERE_AND_BACK,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 7,
   }),
   mutant("a truncated change stays in force", {
     story:
-      "The change was in the log of its proposer only. A later leader removes it there, but the list is still used.",
+      "The change was in the log of its proposer only. A later leader removes it there, but the configuration is still used.",
     parts: { EnsembleMembership: NeverUndone },
     bounds: REPLACED,
-    killer: "R2 ServesWithCommittedList",
+    killer: "R2 ServesWithCommittedConfiguration",
     depth: 14,
   }),
   mutant("a removed server still votes", {
-    story: "It keeps its old list, and goes on leading with a quorum of it.",
+    story: "It keeps its old configuration, and goes on leading with a quorum of it.",
     parts: { LiveReconfiguration: StaysMember },
     bounds: THERE_AND_BACK,
-    killer: "R2 ServesWithCommittedList",
+    killer: "R2 ServesWithCommittedConfiguration",
     depth: 6,
   }),
   mutant("a synchronized server relies on the change at once", {
     story:
       "A bug in production until this model found it: the leader dies before its epoch is established. The server then leads " +
-      "by the new list alone, and a quorum of the old list elects another leader.",
+      "by the new configuration alone, and a quorum of the old configuration elects another leader.",
     parts: { EnsembleMembership: Hasty },
     bounds: ALL_REPLACED,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 17,
   }),
   mutant("the next change overtakes the note about this one", {
     story:
-      "A bug in production until this model found it: after a crash, the log contains two changes, and currentEpoch the list " +
-      "before them. The list in between is not asked.",
+      "A bug in production until this model found it: after a crash, the log contains two changes, and currentEpoch the configuration " +
+      "before them. The configuration in between is not asked.",
     parts: { Disk: Overtaking },
     bounds: ONE_TO_TWO,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 12,
   }),
   mutant("a change has no version", {
-    story: "A server with an older list does not adopt the new one from its leader.",
+    story: "A server with an older configuration does not adopt the new one from its leader.",
     parts: { EnsembleMembership: Unversioned },
     bounds: ONE_TO_TWO,
-    killer: "R3 ListGoesBack",
+    killer: "R3 ConfigurationGoesBack",
     depth: 6,
     only: true,
   }),
-  mutant("only the old list elects", {
+  mutant("only the old configuration elects", {
     story:
       "A bug in production until this model found it: a single server is replaced by another, and leaves before that one hears of " +
       "the commit. Each of them then waits for the other.",
     parts: { LiveReconfiguration: Unaware },
     bounds: MOVED,
-    killer: "L2 AllKnowTheList",
+    killer: "L2 AllKnowTheConfiguration",
     depth: 8,
   }),
   mutant("a removed leader goes on proposing", {
     story:
-      "A bug in production: the only server of the new list crashes before it has logged the next txn. It cannot lead, because " +
+      "A bug in production: the only server of the new configuration crashes before it has logged the next txn. It cannot lead, because " +
       "the removed server has a longer history, and that one has no vote.",
     parts: { LiveReconfiguration: Persistent },
     bounds: THERE_AND_BACK,
-    killer: "L2 AllKnowTheList",
+    killer: "L2 AllKnowTheConfiguration",
     depth: 9,
   }),
-  mutant("a new leader changes the list at once", {
+  mutant("a new leader changes the configuration at once", {
     story:
-      "Raft's bug of 2015: it has committed nothing in its epoch yet, so a leader with another uncommitted list can still be " +
+      "Raft's bug of 2015: it has committed nothing in its epoch yet, so a leader with another uncommitted configuration can still be " +
       "elected without any of its voters.",
     parts: { peer: hasty },
     bounds: TWO_CHANGES,
-    killer: "R1 BothListsAgree",
+    killer: "R1 JointQuorum",
     depth: 8,
   }),
 ];

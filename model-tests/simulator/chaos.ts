@@ -8,23 +8,23 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Fault } from "./faults.ts";
 import { intrude } from "./invalid-messages.ts";
-import { handOverOften } from "./leadership-transfers.ts";
+import { transferLeadershipOften } from "./leadership-transfers.ts";
 import { LOW_LIMIT, writeNearLimits } from "./limits.ts";
 import { keepPipelines } from "./pipelines.ts";
 import { READ_ONLY_MODE, readEverywhere } from "./read-only-clients.ts";
 import { World } from "./world.ts";
 
 export interface ChaosOptions {
-  /** Whether the ensemble also grows and shrinks by restarts with another list. */
+  /** Whether the ensemble also grows and shrinks by restarts with another configuration. */
   readonly resized?: boolean;
   /** Whether a client writes records near and above a low jute.maxbuffer. */
   readonly limits?: boolean;
   /** Whether the ports between servers receive invalid messages. */
-  readonly strangers?: boolean;
+  readonly unknownPeers?: boolean;
   /** Clients write without waiting for answers; each write must happen once, and in its order. */
   readonly pipelines?: boolean;
   /** Another server is made the leader, again and again. */
-  readonly handOvers?: boolean;
+  readonly leadershipTransfers?: boolean;
   /** Servers without a quorum serve read-only clients. */
   readonly readOnly?: boolean;
   /** There are at least two observers, and they learn from the followers. */
@@ -75,7 +75,7 @@ class ChaosRun {
   #working = true;
   readonly #epochs = new Set<number>();
   readonly #mix: Map<Fault, number>;
-  /** Ids of the servers in the present or the next list. */
+  /** Ids of the servers in the present or the next configuration. */
   #members: readonly number[];
 
   constructor(options: ChaosOptions) {
@@ -104,7 +104,7 @@ class ChaosRun {
     // Drawn after everything else, so that runs without these options do not change.
     const resized = options.resized ?? false;
     if (resized) this.#mix.set("resize", 0.5 + shape.next());
-    if (options.strangers === true) this.#mix.set("strangers", 0.5 + shape.next());
+    if (options.unknownPeers === true) this.#mix.set("unknown-peers", 0.5 + shape.next());
     const listed = resized ? SMALL.length : servers + observers;
     this.#members = Array.from({ length: listed }, (_, i) => i + 1);
     this.#world = new World({
@@ -146,7 +146,7 @@ class ChaosRun {
     if (this.#options.limits === true)
       void writeNearLimits({ ...others, created: (path) => void this.#created.add(path) });
     if (this.#options.pipelines === true) void keepPipelines(others);
-    if (this.#options.handOvers === true) void handOverOften(world, others.working);
+    if (this.#options.leadershipTransfers === true) void transferLeadershipOften(world, others.working);
     if (this.#options.readOnly === true)
       readEverywhere({ ...others, path: "/register", read: (version) => this.#know(version) });
     const end = world.clock.nowMs + faultMs;
@@ -299,8 +299,8 @@ class ChaosRun {
         return this.#breakDisk(server);
       case "resize":
         return this.#resize();
-      case "strangers":
-        this.#log("strangers");
+      case "unknown-peers":
+        this.#log("unknown-peers");
         return intrude(world, () => this.#pickServer(), this.#members);
       case "silence": {
         const client = `c${1 + random.below(this.#clients.length)}`;

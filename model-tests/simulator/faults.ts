@@ -14,9 +14,9 @@ export type Fault =
   | "badDisk"
   /** A client is disconnected, sometimes for longer than its session timeout. */
   | "silence"
-  /** Servers are restarted one by one with a longer or shorter server list, in any order, with kills in between. */
+  /** Servers are restarted one by one with a larger or smaller configuration, in any order, with kills in between. */
   | "resize"
   /**
    * Invalid data, numbers of running servers, and impossible epochs and rounds are sent to the ports between servers.
    */
-  | "strangers";
+  | "unknown-peers";

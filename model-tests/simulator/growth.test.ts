@@ -1,4 +1,4 @@
-/** An ensemble that grows and shrinks by restarts with another list, while clients write. */
+/** An ensemble that grows and shrinks by restarts with another configuration, while clients write. */
 import { expect, test } from "vitest";
 import { chaos } from "./chaos.ts";
 import { World } from "./world.ts";
@@ -17,7 +17,7 @@ async function written(world: World, path: string): Promise<void> {
   await world.get(zk.close());
 }
 
-test("new servers and restarted old ones with the longer list join the present leader", async () => {
+test("new servers and restarted old ones with the larger configuration join the present leader", async () => {
   const world = new World({ seed: 1, servers: 5, listed: 3, ...QUICK });
   world.start();
   expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
@@ -54,7 +54,7 @@ test("new servers and restarted old ones with the longer list join the present l
   expect(differences.length).toBeGreaterThan(0);
 });
 
-test("a quorum of the new list cannot lead without a quorum of the old one, because it could lack acknowledged writes", async () => {
+test("a quorum of the new configuration cannot lead without a quorum of the old one, because it could lack acknowledged writes", async () => {
   const world = new World({ seed: 5, servers: 5, listed: 3, ...QUICK });
   world.start();
   expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);

@@ -3,7 +3,7 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { nonsense } from "../../src/testing/support/invalid-messages.ts";
 import type { World } from "./world.ts";
 
-const HOST = "stranger";
+const HOST = "unknown-peer";
 const PORTS = { quorum: 2888, election: 3888 } as const;
 const VISITS = 20;
 

@@ -57,11 +57,11 @@ async function loaded(options: Partial<WorldOptions> & { readonly seed: number }
 }
 
 function order(leader: SimServer, successor: number): void {
-  leader.input({ type: "HAND_OVER_ORDERED", successor: successor as ServerId });
+  leader.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId });
 }
 
 /** The reason why the last order was refused. */
-const refusalOf = ({ server }: SimServer): string | null | undefined => server?.member.lastHandOver?.refusal;
+const refusalOf = ({ server }: SimServer): string | null | undefined => server?.member.lastTransfer?.refusal;
 
 test("each server becomes the leader in turn, and no client of any server notices", async () => {
   const recorder = new TraceRecorder();
@@ -115,7 +115,7 @@ test("if the successor is killed at any moment, the others continue with a leade
     });
     expect(load.answered).toBeGreaterThan(before + 20);
   }
-  // The successor was killed at every phase of the hand-over.
+  // The successor was killed at every phase of the transfer.
   expect([...leaders].sort()).toEqual(["new", "none", "old"]);
 });
 
@@ -135,7 +135,7 @@ test.each([
       expect(await world.until(() => due(leader), 100)).toBe(true);
       successor.pause();
       await world.run(600);
-      const reason = `server ${successor.id} is not in step: it did not acknowledge everything within 500 ms`;
+      const reason = `server ${successor.id} is not caught up: it did not acknowledge everything within 500 ms`;
       expect(refusalOf(leader)).toBe(reason);
       successor.resume();
       const before = load.answered;
@@ -151,7 +151,7 @@ test.each([
   },
 );
 
-test("a leader that is stopped hands over first: no client of another server notices", async () => {
+test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {
   const load = await loaded({ seed: 3 });
   const { world } = load;
   for (let turn = 0; turn < 4; turn++) {
@@ -187,7 +187,7 @@ test("a leader that is stopped answers the requests that it has read before it d
   expect(await world.until(() => !leader.running, 100)).toBe(true);
 });
 
-test("a leader stops without a successor if nobody is in step, if all servers stop, or if it is told again", async () => {
+test("a leader stops without a successor if nobody is caught up, if all servers stop, or if it is told again", async () => {
   const stopped = async (prepare: (world: World, leader: SimServer) => void): Promise<number> => {
     const load = await loaded({ seed: 5 });
     const { world } = load;

@@ -26,9 +26,9 @@ const command = commandLine(
   .optionsGroup("Variants:")
   .option("--resized", "add and remove servers during the run")
   .option("--limits", "one client writes records just below and above a low jute.maxbuffer")
-  .option("--strangers", "a foreign process connects to the ports between servers")
+  .option("--unknown-peers", "a foreign process connects to the ports between servers")
   .option("--pipelines", "clients write without waiting for answers")
-  .option("--hand-overs", "another server is made the leader, again and again")
+  .option("--leadership-transfers", "another server is made the leader, again and again")
   .option("--read-only", "servers without a quorum serve read-only clients")
   .option("--observers", "observers learn from the followers");
 

@@ -23,7 +23,7 @@ const clientOf = (world: World, id: number): ZooKeeper => world.client({ servers
 const votersOf = (world: World, id: number): readonly number[] =>
   world.server(id).server?.member.membership.quorum.voters ?? [];
 
-test("a server joins, the leader leaves, and after a restart all servers have the new list", async () => {
+test("a server joins, the leader leaves, and after a restart all servers have the new configuration", async () => {
   const world = await startWorld(1);
   const zk = clientOf(world, 1);
   expect((await world.get(zk.getConfig())).data?.toString()).toMatch(/\nversion=100000000$/);
@@ -95,14 +95,14 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
     .filter(({ report }) => report.message === "a reconfig is refused")
     .map(({ report }) => report.data?.["reason"]);
   expect(logged).toEqual([
-    "too few servers of the new list follow this leader and are in step",
+    "too few servers of the new configuration follow this leader and are caught up",
     "only one voter would be left, which needs standaloneEnabled=false on all servers",
     "server.6=s6:2888:3888 has no client port: it must end with ;PORT",
     expect.stringMatching(/^the present version is 1[0-9a-f]{8}$/),
   ]);
 });
 
-test("a list with which a server would not start is refused", async () => {
+test("a configuration with which a server would not start is refused", async () => {
   const world = await startWorld(2);
   const zk = clientOf(world, 2);
   for (const [lines, reason] of [
@@ -121,7 +121,7 @@ test("a list with which a server would not start is refused", async () => {
   }
 });
 
-test("a client that may not change the list cannot fill the leader's log with refusals", async () => {
+test("a client that may not change the configuration cannot fill the leader's log with refusals", async () => {
   const world = new World({ seed: 2, servers: 3, ...OPTIONS, config: "reconfigEnabled=true" });
   world.start();
   expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
@@ -130,7 +130,7 @@ test("a client that may not change the list cannot fill the leader's log with re
   expect(world.reports.filter(({ report }) => report.message.includes("refused"))).toEqual([]);
 });
 
-test("a leader whose change was not committed still needs a quorum of the old list", async () => {
+test("a leader whose change was not committed still needs a quorum of the old configuration", async () => {
   const world = new World({ seed: 4, servers: 5, ...OPTIONS });
   world.start();
   expect(await world.until(() => world.serving().length === 5, 10_000)).toBe(true);
@@ -170,13 +170,13 @@ test("if the leader dies before a change is committed, the next leader either co
     world.server(3).start();
     expect(await world.until(() => world.serving().length === 4, 20_000)).toBe(true);
     await world.run(1000);
-    const lists = [1, 2, 3, 4].map((id) => world.server(id).server?.database.configText);
-    expect(new Set(lists).size, `seed ${seed}: ${lists.join(" | ")}`).toBe(1);
+    const configurations = [1, 2, 3, 4].map((id) => world.server(id).server?.database.configText);
+    expect(new Set(configurations).size, `seed ${seed}: ${configurations.join(" | ")}`).toBe(1);
     await world.get(clientOf(world, 4).create("/after", "1"));
   }
 });
 
-test("a server that hears of a change from a leader that never served does not lead by the new list alone", async () => {
+test("a server that hears of a change from a leader that never served does not lead by the new configuration alone", async () => {
   const world = new World({
     seed: 5,
     servers: 4,
@@ -210,7 +210,7 @@ test("a server that hears of a change from a leader that never served does not l
   ).toBe(true);
   s3.crash(false);
 
-  // Servers 1 and 2 are a quorum of the old list, and have never heard of the change.
+  // Servers 1 and 2 are a quorum of the old configuration, and have never heard of the change.
   s1.start();
   expect(await world.until(() => world.leader() !== undefined, 10_000)).toBe(true);
   await world.run(5000);

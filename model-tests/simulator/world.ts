@@ -18,7 +18,7 @@ export interface WorldOptions {
   /** Number of voters. */
   readonly servers: number;
   readonly observers?: number;
-  /** Number of voters in the initial list (1: a standalone server); the others start later. Default: all. */
+  /** Number of voters in the initial configuration (1: a standalone server); the others start later. Default: all. */
   readonly listed?: number;
   readonly tickTimeMs?: number;
   readonly initLimit?: number;
@@ -65,7 +65,7 @@ export class World extends SimEnsemble {
     for (const server of this.servers.slice(0, this.#options.listed)) server.start();
   }
 
-  /** Sets the server's list for its next start; a list with only itself makes it standalone. */
+  /** Sets the server's configuration for its next start; a configuration with only itself makes it standalone. */
   relist(id: number, members: readonly number[]): void {
     this.server(id).configure(configOf(id, members, this.#options));
   }

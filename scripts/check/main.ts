@@ -5,7 +5,7 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
 const SIMULATE = "node build/model-tests/simulator/main.js --from ${TEST_SEED:-1}";
-const WORLDS = ["resized", "limits", "strangers", "pipelines", "hand-overs", "read-only", "observers"];
+const WORLDS = ["resized", "limits", "unknown-peers", "pipelines", "leadership-transfers", "read-only", "observers"];
 const TEST = "npx vitest run --maxWorkers=1";
 
 /** Shell commands by name. The long ones come early, so that both workers finish at about the same time. */

@@ -30,8 +30,8 @@ export type ServerConnectionEvent =
   /** Invalid credentials, or a request from a client that must log in first; the answer is in the buffer. */
   | { readonly type: "LOGIN_REFUSED" }
   /** The client has more unsent output or pending requests than one connection may have. */
-  | { readonly type: "HELD_BACK" }
-  | { readonly type: "LET_GO" }
+  | { readonly type: "PAUSED" }
+  | { readonly type: "RESUMED" }
   /** A request after which nothing more is read: closeSession, an unknown opcode, refused credentials. */
   | { readonly type: "LAST_REQUEST" }
   /** The last answer is in the buffer, or the session ended, moved, or has a newer connection. */
@@ -111,7 +111,7 @@ const life = connectionSetup.createStateConfig({
           description: "All requests are accepted.",
           on: {
             REQUEST: { actions: { type: "hot", params: { handler: "connection.request" } } },
-            HELD_BACK: { target: "heldBack", actions: pause },
+            PAUSED: { target: "paused", actions: pause },
             LAST_REQUEST: "#server-connection.finishing",
             IDENTITY_REQUIRED: "identifying",
           },
@@ -123,11 +123,11 @@ const life = connectionSetup.createStateConfig({
             IDENTIFIED: "reading",
           },
         },
-        heldBack: {
+        paused: {
           description:
             "The client reads too slowly or sends too much. Nothing more is read until it has received its replies.",
           on: {
-            LET_GO: { target: "reading", actions: resume },
+            RESUMED: { target: "reading", actions: resume },
           },
         },
       },

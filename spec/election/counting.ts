@@ -38,7 +38,7 @@ export type ElectionEvent =
       readonly from: ServerId;
       readonly vote: Vote;
       readonly state: PeerState;
-      /** The quorum rule of the sender's list, if that list differs from ours. */
+      /** The quorum rule of the sender's configuration, if that configuration differs from ours. */
       readonly quorum?: QuorumConfig;
     }
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
@@ -50,7 +50,10 @@ export type ElectionEvent =
 
 export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
 
-/** Candidates that may be voted for: servers in our list, or in the list of the voter that proposes them. */
+/**
+ * Candidates that may be voted for: servers in our configuration, or in the configuration of the voter that proposes
+ * them.
+ */
 export const eligible = ({ quorum }: ElectionContext, event: Notification): QuorumConfig =>
   event.quorum === undefined ? quorum : { ...quorum, also: [...(quorum.also ?? []), event.quorum] };
 
@@ -135,11 +138,12 @@ export function settledEnsemble(context: ElectionContext, event: Notification): 
 }
 
 /**
- * Lists differ while an ensemble grows or shrinks by restarts, and a server that was away may still need a quorum of an
- * older list too. A leader with a quorum of its own list is established, whatever we need. Joining it is safe, because
- * discovery compares epochs and histories. This server counts itself, since the leader may be waiting for it.
+ * Configurations differ while an ensemble grows or shrinks by restarts, and a server that was away may still need a
+ * quorum of an older configuration too. A leader with a quorum of its own configuration is established, whatever we
+ * need. Joining it is safe, because discovery compares epochs and histories. This server counts itself, since the
+ * leader may be waiting for it.
  */
-export function leadsByItsOwnList(context: ElectionContext, event: Notification): boolean {
+export function leadsByItsOwnConfiguration(context: ElectionContext, event: Notification): boolean {
   const words = afterWord(context, event).outOfElection;
   const leader = words[event.vote.leader];
   if (leader?.state !== "LEADING" || event.vote.leader === context.self) return false;

@@ -21,7 +21,7 @@ import {
   eligible,
   everyoneSpoke,
   hasLostHistory,
-  leadsByItsOwnList,
+  leadsByItsOwnConfiguration,
   type Notification,
   outvoted,
   settledEnsemble,
@@ -91,15 +91,17 @@ export const electionMachine = setup({
       isNotification(event, "OBSERVING") ||
       (isNotification(event, "LOOKING") && hasLostHistory(context)),
     establishedElsewhere: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnList(context, event),
-    /** The sender's list differs from ours, and it follows a server that has not confirmed to us that it leads. */
+      isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
+    /**
+     * The sender's configuration differs from ours, and it follows a server that has not confirmed to us that it leads.
+     */
     namesUnheardLeader: ({ context, event }) =>
       isNotification(event, "FOLLOWING") &&
       event.quorum !== undefined &&
       event.vote.leader !== context.self &&
       context.outOfElection[event.vote.leader] === undefined,
-    /** A notification from a server that is a voter only in a different list. */
-    fromOtherList: ({ context, event }) =>
+    /** A notification from a server that is a voter only in a different configuration. */
+    fromOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && event.quorum !== undefined && !counts({ context, event }),
     foreignLooking: ({ context, event }) => isNotification(event, "LOOKING") && !counts({ context, event }),
     /** The vote changes our proposal or our round, so all voters must be notified. */
@@ -197,7 +199,7 @@ export const electionMachine = setup({
           },
           {
             guard: "establishedElsewhere",
-            description: "A leader with a different server list is established by that list: join it.",
+            description: "A leader with a different configuration is established by that configuration: join it.",
             target: "settled",
             actions: assign(({ context, event }) => ({
               round: Math.max(context.round, event.vote.electionEpoch),
@@ -207,7 +209,7 @@ export const electionMachine = setup({
           },
           {
             guard: "namesUnheardLeader",
-            description: "The server lists differ: ask that server whether it leads.",
+            description: "The configurations differ: ask that server whether it leads.",
             actions: [
               assign({ outOfElection: ({ context, event }) => afterWord(context, event).outOfElection }),
               {
@@ -222,7 +224,7 @@ export const electionMachine = setup({
             ],
           },
           {
-            guard: "fromOtherList",
+            guard: "fromOtherConfiguration",
             actions: assign({ outOfElection: ({ context, event }) => afterWord(context, event).outOfElection }),
           },
           {

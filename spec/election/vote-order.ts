@@ -32,6 +32,6 @@ export function sameSettledVote(a: Vote, b: Vote): boolean {
 export interface Ballot {
   readonly vote: Vote;
   readonly state: PeerState;
-  /** The quorum rule of that server's list, if it differs from ours. */
+  /** The quorum rule of that server's configuration, if it differs from ours. */
   readonly quorum?: QuorumConfig;
 }

@@ -1,6 +1,6 @@
 /**
- * The properties of changes of the server list, in addition to those of Zab (zab.invariants.ts), which must hold during
- * the changes as well.
+ * The properties of changes of the configuration, in addition to those of Zab (zab.invariants.ts), which must hold
+ * during the changes as well.
  */
 
 import { epochOf } from "../vocabulary.ts";
@@ -12,23 +12,26 @@ const serves = ({ phase }: ServerView): boolean => phase === "broadcast";
 export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "R1",
-    name: "BothListsAgree",
-    sentence: "A committed change of the list is durable on a quorum of the list before it and on one of the new list.",
-    holds: ({ lists }) =>
-      lists.every(({ txn, isQuorum }, i) => {
-        const before = lists[i - 1];
+    name: "JointQuorum",
+    sentence: "A committed reconfig is durable on a quorum of the old configuration and on one of the new.",
+    holds: ({ configurations }) =>
+      configurations.every(({ txn, isQuorum }, i) => {
+        const before = configurations[i - 1];
         const has = ({ durable }: ServerView): boolean => durable !== null && txn !== null && holds(durable, txn);
         return before === undefined || (before.isQuorum(has) && isQuorum(has));
       }),
   },
   {
     id: "R2",
-    name: "ServesWithCommittedList",
-    sentence: "A server that serves uses a committed list, and no older one than its tree contains.",
-    holds: ({ servers, lists }) =>
-      servers.filter(serves).every(({ listVersion, tree }) => {
-        const applied = lists.findLast(({ txn }) => txn !== null && tree !== null && holds(tree, txn));
-        return lists.some(({ txn }) => (txn?.[0] ?? 0) === listVersion) && listVersion >= (applied?.txn?.[0] ?? 0);
+    name: "ServesWithCommittedConfiguration",
+    sentence: "A server that serves uses a committed configuration, and no older one than its tree contains.",
+    holds: ({ servers, configurations }) =>
+      servers.filter(serves).every(({ configurationVersion, tree }) => {
+        const applied = configurations.findLast(({ txn }) => txn !== null && tree !== null && holds(tree, txn));
+        return (
+          configurations.some(({ txn }) => (txn?.[0] ?? 0) === configurationVersion) &&
+          configurationVersion >= (applied?.txn?.[0] ?? 0)
+        );
       }),
   },
 ];
@@ -36,21 +39,26 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
 export const MEMBERSHIP_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   {
     id: "R3",
-    name: "ListGoesBack",
-    sentence: "A server that serves returns to an older list.",
+    name: "ConfigurationGoesBack",
+    sentence: "A server that serves returns to an older configuration.",
     happens: (before, after) =>
-      serves(before) && serves(after) && before.epoch === after.epoch && after.listVersion < before.listVersion,
+      serves(before) &&
+      serves(after) &&
+      before.epoch === after.epoch &&
+      after.configurationVersion < before.configurationVersion,
   },
 ];
 
 export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
   {
     id: "L2",
-    name: "AllKnowTheList",
-    sentence: "All servers are in step (L1), also removed ones, and use the list that was committed last.",
+    name: "AllKnowTheConfiguration",
+    sentence: "All servers are caught up (L1), also removed ones, and use the configuration that was committed last.",
     holds: (view) =>
       ZAB_LIVENESS.every((goal) => goal.holds(view)) &&
-      view.servers.every(({ listVersion }) => listVersion === (view.lists.at(-1)?.txn?.[0] ?? 0)),
+      view.servers.every(
+        ({ configurationVersion }) => configurationVersion === (view.configurations.at(-1)?.txn?.[0] ?? 0),
+      ),
   },
 ];
 
@@ -58,40 +66,44 @@ export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
 export const MEMBERSHIP_GOALS: readonly ZabInvariant[] = [
   {
     id: "G11",
-    name: "the list changes",
+    name: "the configuration changes",
     sentence: "A change is committed.",
-    holds: ({ lists }) => lists.length > 1,
+    holds: ({ configurations }) => configurations.length > 1,
   },
   {
     id: "G12",
-    name: "the list changes twice",
+    name: "the configuration changes twice",
     sentence: "Two changes are committed.",
-    holds: ({ lists }) => lists.length > 2,
+    holds: ({ configurations }) => configurations.length > 2,
   },
   {
     id: "G13",
-    name: "the new list elects",
+    name: "the new configuration elects",
     sentence: "After a change was committed, a leader is established in a later epoch.",
-    holds: ({ lists, ghost }) => {
-      const change = lists.length > 1 ? lists.at(-1)?.txn : null;
+    holds: ({ configurations, ghost }) => {
+      const change = configurations.length > 1 ? configurations.at(-1)?.txn : null;
       return change != null && Math.max(...ghost.established) > epochOf(change[0]);
     },
   },
   {
     id: "G14",
-    name: "an uncommitted list decides",
-    sentence: "A server leads, not established yet, with a list that is not committed.",
-    holds: ({ servers, lists }) =>
+    name: "an uncommitted configuration decides",
+    sentence: "A server leads, not established yet, with a configuration that is not committed.",
+    holds: ({ servers, configurations }) =>
       servers.some(
-        ({ role, phase, listVersion }) =>
-          role === "leading" && phase !== "broadcast" && lists.every(({ txn }) => (txn?.[0] ?? 0) !== listVersion),
+        ({ role, phase, configurationVersion }) =>
+          role === "leading" &&
+          phase !== "broadcast" &&
+          configurations.every(({ txn }) => (txn?.[0] ?? 0) !== configurationVersion),
       ),
   },
   {
     id: "G15",
     name: "the leader is removed",
-    sentence: "A server leads although the committed list does not contain it.",
-    holds: ({ servers, lists }) =>
-      servers.some((server) => server.role === "leading" && serves(server) && lists.at(-1)?.has(server.self) === false),
+    sentence: "A server leads although the committed configuration does not contain it.",
+    holds: ({ servers, configurations }) =>
+      servers.some(
+        (server) => server.role === "leading" && serves(server) && configurations.at(-1)?.has(server.self) === false,
+      ),
   },
 ];

@@ -36,8 +36,8 @@ export interface ServerView {
   readonly window: History;
   /** Whether it has acknowledged NEWLEADER of its epoch, or is an established leader. */
   readonly synchronized: boolean;
-  /** Zxid of the txn that made the server list which it uses; 0 for a list from a file. */
-  readonly listVersion: number;
+  /** Zxid of the txn that made the configuration which it uses; 0 for a configuration from a file. */
+  readonly configurationVersion: number;
   /** What it reports in elections and to leaders; null if it reports nothing at present. */
   readonly reported: { readonly epoch: Epoch; readonly zxid: Zxid } | null;
 }
@@ -57,8 +57,8 @@ export interface GhostView {
   readonly alarms: readonly string[];
 }
 
-export interface ListView {
-  /** The txn that contains it; null for a list from a file. */
+export interface ConfigurationView {
+  /** The txn that contains it; null for a configuration from a file. */
   readonly txn: Txn | null;
   /** Whether this server has a vote. */
   has(id: ServerId): boolean;
@@ -68,10 +68,13 @@ export interface ListView {
 export interface ZabView {
   readonly servers: readonly ServerView[];
   readonly ghost: GhostView;
-  /** Whether the servers for which `has` is true are a quorum of the present list, which is the last of `lists`. */
+  /**
+   * Whether the servers for which `has` is true are a quorum of the present configuration, which is the last of
+   * `configurations`.
+   */
   isQuorum(has: (server: ServerView) => boolean): boolean;
-  /** The server lists that were committed, oldest first; a single one if the list never changes. */
-  readonly lists: readonly ListView[];
+  /** The configurations that were committed, oldest first; a single one if the configuration never changes. */
+  readonly configurations: readonly ConfigurationView[];
 }
 
 export function lastZxid(history: History): Zxid {

@@ -113,7 +113,7 @@ export const leading = peerSetup.createStateConfig({
         type: "effect",
         params: ({ event }) => ({
           type: "broadcast.close",
-          followed: event.type === "COUNTER_EXHAUSTED" || event.type === "HANDED_OVER",
+          followed: event.type === "COUNTER_EXHAUSTED" || event.type === "LEADERSHIP_TRANSFERRED",
         }),
       },
       on: {
@@ -127,7 +127,7 @@ export const leading = peerSetup.createStateConfig({
           target: toSettling,
           description: "All 32-bit counters of this epoch are used up, so a new epoch is needed.",
         },
-        HANDED_OVER: {
+        LEADERSHIP_TRANSFERRED: {
           target: toSettling,
           description: "An operator wants another leader, or this server is stopped, and the successor is ready.",
         },

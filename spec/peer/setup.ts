@@ -91,7 +91,7 @@ export type PeerEvent =
   | { readonly type: "QUORUM_LOST" }
   | { readonly type: "COUNTER_EXHAUSTED" }
   /** A follower has all of this leader's txns and one more, so it wins the next election. */
-  | { readonly type: "HANDED_OVER"; readonly successor: ServerId }
+  | { readonly type: "LEADERSHIP_TRANSFERRED"; readonly successor: ServerId }
   | { readonly type: "ACK" | "REQUEST" | "LEARNER_PING" | "LEARNER_REVALIDATE" | "LEARNER_CAUGHT_UP" };
 
 export type PeerEffect =

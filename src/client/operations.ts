@@ -42,7 +42,7 @@ export interface ReconfigOptions {
   readonly joining?: readonly string[];
   /** Server ids. */
   readonly leaving?: readonly string[];
-  /** All lines of the new list, as an alternative to `joining` and `leaving`. */
+  /** All lines of the new configuration, as an alternative to `joining` and `leaving`. */
   readonly members?: readonly string[];
   /** Applies the change only if this is the present version (`version=` of getConfig, as a number); -1: any version. */
   readonly fromVersion?: number;

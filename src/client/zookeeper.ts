@@ -128,7 +128,7 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * The ensemble's present server list, independent of the chroot. Its `data` contains the `server.N` lines as in
+   * The ensemble's present configuration, independent of the chroot. Its `data` contains the `server.N` lines as in
    * `zoo.cfg`, and `version=`.
    */
   getConfig(watcher?: Watcher): Promise<DataResult> {
@@ -216,7 +216,7 @@ export class ZooKeeper extends Session {
   /**
    * Changes the members of the ensemble. Requires `reconfigEnabled` on the servers and write permission for
    * /zookeeper/config.
-   * @returns the new list, as `getConfig` does
+   * @returns the new configuration, as `getConfig` does
    */
   reconfig({ joining, leaving, members, fromVersion = -1 }: ReconfigOptions): Promise<DataResult> {
     const list = (servers: readonly string[] | undefined): string | null => servers?.join(",") ?? null;

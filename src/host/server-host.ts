@@ -159,15 +159,15 @@ class ServerHost {
     const trace = config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
     this.#audit = audit;
     this.#trace = trace;
-    const lists = new MembershipFiles(config, report);
+    const files = new MembershipFiles(config, report);
     this.#server = new Server({
       config,
       environment,
       cryptography,
       host: hostFacts(config),
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
-      listHistory: lists.history,
-      membershipChanged: (list) => lists.keep(list),
+      configurationHistory: files.history,
+      membershipChanged: (configuration) => files.keep(configuration),
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
     });
     this.#sockets = new Sockets({
@@ -188,7 +188,7 @@ class ServerHost {
     const { config } = this.#server;
     const closeHttpServices = openHttpServices(this.#server, config, this.#report, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
-      handOver: (successor) => this.input({ type: "HAND_OVER_ORDERED", successor }),
+      transferLeadership: (successor) => this.input({ type: "TRANSFER_ORDERED", successor }),
       replaceTree: (database, epoch) => this.replaceTree(database, epoch),
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
       audit: (event) => {

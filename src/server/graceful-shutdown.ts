@@ -13,7 +13,7 @@ import { type ClientService, NEXT_TURN } from "./requests/client-service.ts";
 const LIMIT_MS = 1000;
 const POLL_MS = 5;
 
-export class Departure {
+export class GracefulShutdown {
   readonly #member: EnsembleMember;
   readonly #service: ClientService;
   readonly #untilMs: number;
@@ -26,16 +26,16 @@ export class Departure {
   }
 
   /** Null if this server does not lead, or if no other server can take over. */
-  static begin(member: EnsembleMember, service: ClientService, nowMs: number): Departure | null {
-    return member.stepDown() ? new Departure(member, service, nowMs) : null;
+  static begin(member: EnsembleMember, service: ClientService, nowMs: number): GracefulShutdown | null {
+    return member.stepDown() ? new GracefulShutdown(member, service, nowMs) : null;
   }
 
   /** Called at the end of each turn. Returns whether the server can stop now. */
   progress(nowMs: number, effects: Effects): boolean {
-    const { peer, lastHandOver, primary } = this.#member;
+    const { peer, lastTransfer, primary } = this.#member;
     if (nowMs >= this.#untilMs) return true;
     effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: POLL_MS });
-    if (lastHandOver?.ended === false) return false;
+    if (lastTransfer?.ended === false) return false;
     // Nobody else leads, or nobody else can: all servers may be stopping.
     if (primary !== null || !this.#reachesQuorum()) return true;
     if (!peer.matches("following.broadcast")) return false;

@@ -130,7 +130,7 @@ function viewOf(
     members: () => (config.standalone ? [] : member.membership.current.servers),
     unreachable: () => member.unreachable(),
     leaderId: () => (member.leaderRole?.primary == null ? peer.context.leader : config.serverId),
-    handOver: () => member.lastHandOver,
+    leadershipTransfer: () => member.lastTransfer,
     clientAddress: () => member.ports.clientAddress,
     traceMask,
     observedServerId: () => (peer.matches("observing") ? member.learnsFrom : null),

@@ -18,12 +18,12 @@ import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
 import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";
-import { Departure } from "./graceful-shutdown.ts";
+import { GracefulShutdown } from "./graceful-shutdown.ts";
 import { Storage } from "./persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageConfig, traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
 import { EnsembleMember } from "./replication/ensemble-member.ts";
-import type { ListHistory } from "./replication/membership/ensemble-membership.ts";
+import type { ConfigurationHistory } from "./replication/membership/ensemble-membership.ts";
 import { Replica } from "./replication/replica.ts";
 import { Audit, type AuditEvent } from "./requests/audit.ts";
 import { ClientService, NEXT_TURN } from "./requests/client-service.ts";
@@ -38,10 +38,10 @@ export interface ServerOptions {
   readonly host: HostFacts;
   /** Receives audit events (`audit.enable`). */
   readonly audited?: (event: AuditEvent) => void;
-  /** Called with each list of servers that takes effect (`reconfigEnabled`), in the format of /zookeeper/config. */
-  readonly membershipChanged?: (list: string) => void;
-  /** Default: the list in the configuration was never edited. */
-  readonly listHistory?: ListHistory;
+  /** Called with each configuration that takes effect (`reconfigEnabled`), in the format of /zookeeper/config. */
+  readonly membershipChanged?: (configuration: string) => void;
+  /** Default: the configuration in the files was never edited. */
+  readonly configurationHistory?: ConfigurationHistory;
   /** Called with the lines of the trace (tracer.ts), complete and in order. */
   readonly traced?: (line: string) => void;
 }
@@ -81,7 +81,7 @@ export class Server implements OperatedServer {
   #effects: Effects = [];
   #nextSocket = 2;
   #stopping = false;
-  #departure: Departure | null = null;
+  #shutdown: GracefulShutdown | null = null;
   /** When the timer for member.tick fired; null if it did not fire in this turn. */
   #tickedMs: number | null = null;
   #rotateAtMs = 0;
@@ -160,7 +160,7 @@ export class Server implements OperatedServer {
         this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
       },
       newSocket: (owner) => this.#newSocket(owner),
-      listHistory: options.listHistory,
+      configurationHistory: options.configurationHistory,
       membershipChanged: options.membershipChanged ?? (() => {}),
       unexpected: (chart, state, event) => {
         this.counters.unexpectedEvents++;
@@ -189,7 +189,7 @@ export class Server implements OperatedServer {
         return;
       }
       case "TURN_ENDED":
-        if (this.#departure?.progress(this.#clock.monotonicMs(), effects)) return this.#stop(effects);
+        if (this.#shutdown?.progress(this.#clock.monotonicMs(), effects)) return this.#stop(effects);
         return this.#endTurn(effects);
       case "DISK_DONE":
         if (this.#tracer !== null) this.#tracer.answered(input.id);
@@ -227,8 +227,8 @@ export class Server implements OperatedServer {
       case "SNAPSHOT_ORDERED":
         if (this.view.mode() !== null) this.storage.snapshot("count");
         return;
-      case "HAND_OVER_ORDERED":
-        return this.member.handOver(input.successor);
+      case "TRANSFER_ORDERED":
+        return this.member.transferLeadership(input.successor);
       case "STOP":
         return this.#leave(effects);
     }
@@ -327,18 +327,18 @@ export class Server implements OperatedServer {
     return this.config.servers.find((server) => server.id === this.config.serverId)?.electionPort;
   }
 
-  /** A leader first hands the leadership over, unless it is told to stop again. */
+  /** A leader first transfers the leadership, unless it is told to stop again. */
   #leave(effects: Effects): void {
-    const isFirst = this.#departure === null && !this.#stopping;
-    this.#departure = isFirst ? Departure.begin(this.member, this.service, this.#clock.monotonicMs()) : null;
-    if (this.#departure === null) this.#stop(effects);
+    const isFirst = this.#shutdown === null && !this.#stopping;
+    this.#shutdown = isFirst ? GracefulShutdown.begin(this.member, this.service, this.#clock.monotonicMs()) : null;
+    if (this.#shutdown === null) this.#stop(effects);
   }
 
   /** All acknowledged data is already durable, so nothing needs to be saved. Clients see their connection close. */
   #stop(effects: Effects): void {
     if (this.#stopping) return;
     this.#stopping = true;
-    this.#departure = null;
+    this.#shutdown = null;
     this.#audit?.server("serverStop", "invoked");
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();

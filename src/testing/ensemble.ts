@@ -378,7 +378,7 @@ export class TestEnsemble implements AsyncDisposable {
 
 const EPOCHS = ["acceptedEpoch", "currentEpoch"] as const;
 
-/** Reads the epoch; the second line of the file is about server lists. */
+/** Reads the epoch; the second line of the file is about configurations. */
 function epochOn(disk: FakeDisk): number {
   const files = disk.files("snap");
   return Math.max(...EPOCHS.map((file) => Number.parseInt(files.get(file)?.toString() ?? "0", 10)));

@@ -63,7 +63,7 @@ test("a missing configuration and a missing myid are reported in one line each",
   );
   writeFileSync(join(directory, "myid"), "7");
   expect((await zoetrope("server", file)).output).toMatch(
-    line("ERROR", `${directory}/myid line 1: myid=7 is wrong; expected a number of the server list: 1, 2\\.`),
+    line("ERROR", `${directory}/myid line 1: myid=7 is wrong; expected the id of a server.N line: 1, 2\\.`),
   );
 });
 
@@ -76,7 +76,7 @@ test("unknown keys cause a warning that names them", async () => {
   );
 });
 
-test("a server list in dynamicConfigFile makes one ensemble of three servers", { timeout: 60_000 }, async () => {
+test("a configuration in dynamicConfigFile makes one ensemble of three servers", { timeout: 60_000 }, async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     dynamicConfigFile: true,

@@ -1,4 +1,7 @@
-/** With `reconfigEnabled`, the data contains a server list too. A list that the operator has written has precedence. */
+/**
+ * With `reconfigEnabled`, the data contains a configuration too. A configuration that the operator has written has
+ * precedence.
+ */
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -12,19 +15,19 @@ const OBSERVER = "server.9=127.0.0.1:1:2:observer;127.0.0.1:3";
 
 const fileOf = (server: ServerProcess, name: string): string => readFileSync(join(server.directory, name), "utf8");
 
-/** Three servers with the node /a. Their list is in a snapshot, or in the txn of a reconfig. */
+/** Three servers with the node /a. Their configuration is in a snapshot, or in the txn of a reconfig. */
 async function used(reconfigured: boolean): Promise<Ensemble> {
   const ensemble = await startEnsemble({ servers: 3, settings: [...SETTINGS, `snapCount=${reconfigured ? 1000 : 4}`] });
   await using zk = connect(ensemble.addresses);
   if (reconfigured) await zk.reconfig({ joining: [OBSERVER] });
   await zk.create("/a");
   for (let i = 0; i < 20; i++) await zk.setData("/a", String(i));
-  for (const server of ensemble.servers) await listOf(server);
+  for (const server of ensemble.servers) await configurationOf(server);
   return ensemble;
 }
 
-/** The lines of the list that a server uses. Fails unless it serves and has /a. */
-async function listOf(server: ServerProcess): Promise<string[]> {
+/** The lines of the configuration that a server uses. Fails unless it serves and has /a. */
+async function configurationOf(server: ServerProcess): Promise<string[]> {
   await server.serves(15_000);
   await using zk = connect(server.address);
   await zk.sync("/");
@@ -48,7 +51,7 @@ describe.each([
     for (let start = 0; start < 2; start++) {
       moved.startAll();
       const written = fileOf(moved.server(3), "zoo.cfg").match(/^server\..*/gm);
-      for (const server of moved.servers) expect(await listOf(server)).toEqual(written);
+      for (const server of moved.servers) expect(await configurationOf(server)).toEqual(written);
       await moved.killAll();
     }
   });
@@ -64,7 +67,7 @@ describe.each([
     await other.serves(15_000);
     await using zk = connect(other.server(1).address);
     await zk.delete("/a");
-    expect(await listOf(original.server(2))).toHaveLength(reconfigured ? 4 : 3);
+    expect(await configurationOf(original.server(2))).toHaveLength(reconfigured ? 4 : 3);
   });
 
   test("the last server names the command with which it continues alone", async () => {
@@ -79,7 +82,7 @@ describe.each([
     rmSync(file);
     for (let start = 0; start < 2; start++) {
       last.start();
-      expect(await listOf(last)).toHaveLength(1);
+      expect(await configurationOf(last)).toHaveLength(1);
       await last.kill();
     }
   });
@@ -90,10 +93,10 @@ test("a zoo.cfg that is generated at each start does not undo a reconfig", { tim
   for (let start = 0; start < 2; start++) {
     await ensemble.killAll();
     ensemble.startAll();
-    for (const server of ensemble.servers) expect(await listOf(server)).toContain(OBSERVER);
+    for (const server of ensemble.servers) expect(await configurationOf(server)).toContain(OBSERVER);
   }
   await ensemble.killAll();
   for (const server of ensemble.servers) rmSync(/ run: rm (\S+)/.exec(server.log)![1]!);
   ensemble.startAll();
-  for (const server of ensemble.servers) expect(await listOf(server)).toHaveLength(3);
+  for (const server of ensemble.servers) expect(await configurationOf(server)).toHaveLength(3);
 });

@@ -22,11 +22,11 @@ async function leadersAmong(servers: readonly ServerProcess[]): Promise<number[]
 test("three servers become five while they serve, without a new leader or a lost write", PATIENCE, async () => {
   await using ensemble = await startEnsemble({ servers: 5, start: false });
   const whole = (zooCfg: string) => zooCfg;
-  let list = "";
+  let configuration = "";
   const { servers } = ensemble;
   for (const server of servers.slice(0, 3)) {
     server.configure((zooCfg) => {
-      list = zooCfg;
+      configuration = zooCfg;
       return zooCfg.replace(/^server\.[45]=.*\n/gm, "");
     });
     server.start();
@@ -42,7 +42,7 @@ test("three servers become five while they serve, without a new leader or a lost
   await ensemble.serves();
   const first = servers.find((server) => server !== old) as ServerProcess;
   await first.kill();
-  first.configure((zooCfg) => `${zooCfg}${lineOf(list, 4)}\n${lineOf(list, 5)}\n`);
+  first.configure((zooCfg) => `${zooCfg}${lineOf(configuration, 4)}\n${lineOf(configuration, 5)}\n`);
   first.start();
   await ensemble.serves();
   expect(await leadersAmong(servers)).toEqual([old.id]);

@@ -65,7 +65,7 @@ export const CONNECTIONS: readonly Cost[] = [
   },
   {
     name: "election-lists",
-    what: "sends server lists of 500 KB on the election port for 12 s",
+    what: "sends configurations of 500 KB on the election port for 12 s",
     servers: 3,
     atFollower: true,
     ask({ electionPort }) {
@@ -78,7 +78,7 @@ export const CONNECTIONS: readonly Cost[] = [
   },
   {
     name: "election-blanks",
-    what: "sends a server list with 60,000 blanks in a line on the election port",
+    what: "sends a configuration with 60,000 blanks in a line on the election port",
     servers: 3,
     atFollower: true,
     ask: ({ electionPort }) => flood(electionPort, questionWith(`server.1=a${" ".repeat(60_000)}b`)),

@@ -1,4 +1,4 @@
-/** A leader that hands the leadership over creates a txn that no client asked for. */
+/** A leader that transfers the leadership creates a txn that no client asked for. */
 import { expect, test } from "vitest";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";

@@ -212,7 +212,7 @@ class Resolver {
       for (const row of rows) {
         const { session, cxid, type } = this.#headers;
         if (recorded[session[row]!] !== 1 || type[row] === OpCode.deleteContainer) continue;
-        // A leader creates one when it hands over and when a session moves. It changes nothing.
+        // A leader creates one when it transfers the leadership and when a session moves. It changes nothing.
         if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) continue;
         const zxid = this.#log.zxids[row]!;
         const twin = claimed.get(keyOf(session[row]!, cxid[row]!));

@@ -81,7 +81,7 @@ const peer = samples(
     NEWLEADER_ACKED: record({ from: server, voter: fc.boolean() }),
     LEARNER_LEFT: record({ from: server }),
     LISTEN_FAILED: record({ message: fc.constant("EADDRINUSE") }),
-    HANDED_OVER: record({ successor: server }),
+    LEADERSHIP_TRANSFERRED: record({ successor: server }),
   },
 );
 

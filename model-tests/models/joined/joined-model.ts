@@ -129,7 +129,7 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
       always: [...zab.always, ...votes.always],
       neverStep: [...zab.neverStep, ...votes.neverStep],
       sometimes: [...zab.sometimes, ...votes.sometimes],
-      reachable: liveness ? ZAB_LIVENESS.filter(isWanted).map((goal) => inStep(goal, bounds)) : [],
+      reachable: liveness ? ZAB_LIVENESS.filter(isWanted).map((goal) => caughtUp(goal, bounds)) : [],
     },
     actionKinds: ACTION_KINDS,
     kindOf: kindOfAction,
@@ -152,7 +152,7 @@ const ELECTION_VIEW_GOALS: readonly ElectionGoal[] = Object.values(ELECTION_GOAL
 const IS_VOTE = ACTION_KINDS.map((_, kind) => kind >= ACTION_KINDS.indexOf("start"));
 
 /** Only required while rounds are left. */
-function inStep(
+function caughtUp(
   { id, name, holds }: (typeof ZAB_LIVENESS)[number],
   { rounds, spareRounds }: JoinedBounds,
 ): StateProperty<JoinedState> {

@@ -1,4 +1,4 @@
-/** MC11: the changes of the server list that are searched, each with one fault or more. */
+/** MC11: the changes of the configuration that are searched, each with one fault or more. */
 
 import type { Check } from "../../checker/check.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "./reconfig-model.ts";
@@ -20,7 +20,7 @@ export const ONE_TO_TWO: ReconfigBounds = {
   membership: { voters: [1], fresh: [2], requests: [[1, 2], "write", [1]] },
 };
 
-/** A server moves to another machine and back, without a common server of two lists. */
+/** A server moves to another machine and back, without a common server of two configurations. */
 export const THERE_AND_BACK: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 2,
@@ -73,8 +73,8 @@ export const REPLACED: ReconfigBounds = {
 };
 
 /**
- * The log of a former leader contains a change that nobody else has, while the others change the list without it (Raft's
- * bug of 2015).
+ * The log of a former leader contains a change that nobody else has, while the others change the configuration without
+ * it (Raft's bug of 2015).
  */
 export const TWO_CHANGES: ReconfigBounds = {
   ...ONE_CRASH,
@@ -92,7 +92,7 @@ export const ALL_REPLACED: ReconfigBounds = {
   membership: { voters: [1, 2, 3], fresh: [], ahead: { server: 1, change: [4] }, requests: [] },
 };
 
-const CHANGED = ["the list changes", "the new list elects", "an uncommitted list decides"];
+const CHANGED = ["the configuration changes", "the new configuration elects", "an uncommitted configuration decides"];
 
 interface Options {
   readonly length?: Check["length"];
@@ -115,14 +115,14 @@ function check(name: string, bounds: ReconfigBounds, goals: readonly string[], o
 const SAFETY: Options = { liveness: false };
 
 export const RECONFIG_CHECKS: readonly Check[] = [
-  check("one to two", ONE_TO_TWO, [...CHANGED, "the list changes twice"]),
+  check("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
   check("moved", MOVED, [...CHANGED, "the leader is removed"]),
-  check("there and back", THERE_AND_BACK, [...CHANGED, "the list changes twice", "the leader is removed"]),
-  check("two to three", TWO_TO_THREE, [...CHANGED, "the list changes twice"]),
+  check("there and back", THERE_AND_BACK, [...CHANGED, "the configuration changes twice", "the leader is removed"]),
+  check("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
   check("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),
-  check("replaced", REPLACED, [...CHANGED, "the list changes twice", "the leader is removed"]),
+  check("replaced", REPLACED, [...CHANGED, "the configuration changes twice", "the leader is removed"]),
   check("two changes", TWO_CHANGES, [...CHANGED, "an uncommitted txn is truncated"], SAFETY),
-  check("all replaced", ALL_REPLACED, ["the list changes", "an uncommitted list decides"], {
+  check("all replaced", ALL_REPLACED, ["the configuration changes", "an uncommitted configuration decides"], {
     length: "long",
     liveness: false,
     symmetry: true,

@@ -9,17 +9,17 @@ import { reconfigModel } from "./reconfig-model.ts";
 vi.setConfig({ testTimeout: 120_000 });
 
 test.for([
-  ["a server gets a second one and is alone again", ONE_TO_TWO, "the list changes twice"],
+  ["a server gets a second one and is alone again", ONE_TO_TWO, "the configuration changes twice"],
   ["a server is replaced by another", MOVED, "the leader is removed"],
 ] as const)("%s, whoever dies meanwhile", ([, bounds, goal]) => {
-  expect(verdictOf(explore(reconfigModel({ bounds, goals: [goal, "the new list elects"] })))).toBe("holds");
+  expect(verdictOf(explore(reconfigModel({ bounds, goals: [goal, "the new configuration elects"] })))).toBe("holds");
 });
 
-test("servers that are in the same lists can change their names, which halves the search", () => {
+test("servers that are in the same configurations can change their names, which halves the search", () => {
   const membership = { voters: [1, 2], fresh: [3], requests: [[3]] };
   const bounds = { ...MOVED, crashes: 0, epochs: 3, servers: 3, serving: 0, membership };
   const [whole, reduced] = [false, true].map((symmetry) =>
-    explore(reconfigModel({ bounds, goals: ["the list changes"], liveness: false }), { symmetry }),
+    explore(reconfigModel({ bounds, goals: ["the configuration changes"], liveness: false }), { symmetry }),
   );
   expect([whole, reduced].map((report) => report && verdictOf(report))).toEqual(["holds", "holds"]);
   expect([whole?.distinct, reduced?.distinct]).toEqual([1882, 966]);

@@ -1,6 +1,7 @@
 /**
- * MC11: the server list changes while leaders die and learners are behind. It is the ensemble of models/zab with
- * production's lists (src/server/replication/membership) and their changes (src/server/replication/membership/live-reconfiguration.ts).
+ * MC11: the configuration changes while leaders die and learners are behind. It is the ensemble of models/zab with
+ * production's configurations (src/server/replication/membership) and their changes
+ * (src/server/replication/membership/live-reconfiguration.ts).
  */
 
 import {

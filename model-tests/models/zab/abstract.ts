@@ -4,7 +4,7 @@
  */
 
 import type { ZabInvariant, ZabStepInvariant } from "../../../spec/invariants/zab.invariants.ts";
-import type { GhostView, ListView, ServerView, ZabView } from "../../../spec/invariants/zab-view.ts";
+import type { ConfigurationView, GhostView, ServerView, ZabView } from "../../../spec/invariants/zab-view.ts";
 import { isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
@@ -113,14 +113,14 @@ export class AbstractStates {
       servers.some((server) => server.self === id && has(server));
     const history = this.#ghostView(ghost);
     const changes = quorumsIn(history.committed);
-    const lists = (changes.length > 0 ? changes : [{ txn: null, quorum: this.#quorum }]).map(
-      ({ txn, quorum }): ListView => ({
+    const configurations = (changes.length > 0 ? changes : [{ txn: null, quorum: this.#quorum }]).map(
+      ({ txn, quorum }): ConfigurationView => ({
         txn,
         has: (id) => isVoter(quorum, id),
         isQuorum: (has) => isQuorum(quorum, isMember(has)),
       }),
     );
-    return { servers, ghost: history, isQuorum: (lists.at(-1) as ListView).isQuorum, lists };
+    return { servers, ghost: history, isQuorum: (configurations.at(-1) as ConfigurationView).isQuorum, configurations };
   }
 
   #judgement(state: ZabState): number {

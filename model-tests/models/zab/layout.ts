@@ -33,18 +33,18 @@ export interface ZabBounds {
    * server, so that discovery must notice.
    */
   readonly oracle: "best" | "any";
-  /** If the list of servers changes. */
+  /** If the configuration changes. */
   readonly membership?: MembershipBounds;
 }
 
 export interface MembershipBounds {
-  /** The members at the start, to which the first txn of epoch 1 has changed the list. */
+  /** The members at the start, to which the first txn of epoch 1 has changed the configuration. */
   readonly voters: readonly number[];
   /** Servers with an empty disk. All others have that txn. */
   readonly fresh: readonly number[];
   /** A server whose log also contains this change, which nobody else has, because its last epoch ended too early. */
   readonly ahead?: { readonly server: number; readonly change: readonly number[] };
-  /** What clients request, in this order: a write, or another list. */
+  /** What clients request, in this order: a write, or another configuration. */
   readonly requests: readonly ("write" | readonly number[])[];
 }
 

@@ -1,6 +1,7 @@
 /**
  * While an oracle elects, all servers are alike, so renaming them changes nothing. (This is not true for fast leader
- * election, where server ids decide ties.) If the server list changes, only servers that are in the same lists are alike.
+ * election, where server ids decide ties.) If the configuration changes, only servers that are in the same
+ * configurations are alike.
  */
 
 import type { PeerContext } from "../../../spec/peer/setup.ts";
@@ -71,12 +72,14 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
   };
 }
 
-/** The lists that contain the server; servers with the same ones may be renamed. */
+/** The configurations that contain the server; servers with the same ones may be renamed. */
 function kindOf(id: number, membership?: MembershipBounds): string {
   if (membership === undefined) return "";
   const { voters, fresh, ahead, requests } = membership;
-  const lists = [voters, fresh, ahead === undefined ? [] : [ahead.server], ahead?.change ?? [], ...requests];
-  return lists.map((list) => (list !== "write" && list.includes(id) ? "1" : "0")).join("");
+  const configurations = [voters, fresh, ahead === undefined ? [] : [ahead.server], ahead?.change ?? [], ...requests];
+  return configurations
+    .map((configuration) => (configuration !== "write" && configuration.includes(id) ? "1" : "0"))
+    .join("");
 }
 
 /** Whether the renaming sorts the servers of each kind by their signatures. */

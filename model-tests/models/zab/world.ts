@@ -48,7 +48,7 @@ export interface ElectionPort {
 export interface Decides {
   /** For each set of servers, as a mask: whether it contains a quorum. */
   readonly quorums: readonly boolean[];
-  /** A server that is not in its own list proposes nobody, and follows the others' decision. */
+  /** A server that is not in its own configuration proposes nobody, and follows the others' decision. */
   readonly isVoter: boolean;
   readonly canLead: boolean;
 }

@@ -3,17 +3,20 @@ import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { Database } from "../../server/tree/database.ts";
 import { differences } from "./compare.ts";
 
-test("server lists are compared only if a reconfig wrote both", () => {
-  const withList = (text: string, version: Zxid): Database => {
+test("configurations are compared only if a reconfig wrote both", () => {
+  const withConfiguration = (text: string, version: Zxid): Database => {
     const database = new Database({ extendedTypes: true });
     database.setConfigText(text, version, 0);
     return database;
   };
   const found = (one: Database, other: Database) => [...differences(one.tree, other.tree)];
-  const [three, four] = [withList("server.1=a", makeZxid(3, 0)), withList("server.1=b", makeZxid(4, 0))];
+  const [three, four] = [
+    withConfiguration("server.1=a", makeZxid(3, 0)),
+    withConfiguration("server.1=b", makeZxid(4, 0)),
+  ];
   expect(found(three, four)).toEqual([]);
   expect(found(new Database({ extendedTypes: true }), four)).toEqual([]);
-  expect(found(withList("server.1=a", makeZxid(3, 7)), withList("server.1=b", makeZxid(4, 1)))).toEqual([
-    { path: "/zookeeper/config", only: null, what: ["data"] },
-  ]);
+  expect(
+    found(withConfiguration("server.1=a", makeZxid(3, 7)), withConfiguration("server.1=b", makeZxid(4, 1))),
+  ).toEqual([{ path: "/zookeeper/config", only: null, what: ["data"] }]);
 });

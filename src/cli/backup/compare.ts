@@ -15,7 +15,7 @@ export interface Difference {
 
 /**
  * Compares depth first. Below /zookeeper, each server has its own counters and times, so only data and ACLs are
- * compared there. The data of a server list is compared only if a reconfig has written it.
+ * compared there. The data of a configuration is compared only if a reconfig has written it.
  */
 export function* differences(first: DataTree, second: DataTree): Generator<Difference> {
   for (const node of nodesBelow(first, first.root)) {
@@ -28,7 +28,7 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
     const what: string[] = [];
     const [data, otherData] = [first.data(node), second.data(other)];
     const isSame = data === null || otherData === null ? data === otherData : data.equals(otherData);
-    if (!isSame && !isOwnList(first, path) && !isOwnList(second, path)) what.push("data");
+    if (!isSame && !isOwnConfiguration(first, path) && !isOwnConfiguration(second, path)) what.push("data");
     if (!isSameAcl(first.acl(node), second.acl(other))) what.push("ACL");
     if (!isWithin(path, "/zookeeper")) {
       const stat = second.stat(other);
@@ -45,8 +45,8 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
   }
 }
 
-/** At the beginning of an epoch, each server writes the list that is in its zoo.cfg, without a txn. */
-function isOwnList(tree: DataTree, path: string): boolean {
+/** At the beginning of an epoch, each server writes the configuration that is in its zoo.cfg, without a txn. */
+function isOwnConfiguration(tree: DataTree, path: string): boolean {
   return path === CONFIG_PATH && counterOf(tree.stat(tree.get(path)!).mzxid as Zxid) === 0;
 }
 

@@ -94,7 +94,7 @@ export class LogRecord {
     this.#step(atMs, `learner.${sid}`, "streaming", "closed", { type });
   }
 
-  /** The list of servers has changed. */
+  /** The configuration has changed. */
   votersChanged(atMs: number, voters: readonly number[]): void {
     const state = this.#role ? `${this.#role}.broadcast` : UNKNOWN_STATE;
     this.#step(atMs, "peer", state, state, { type: "MEMBERSHIP_CHANGED", quorum: { voters } });

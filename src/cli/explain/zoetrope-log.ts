@@ -30,7 +30,8 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   else if (message.startsWith("changing from the leader to a follower "))
     record.roleEnds(atMs, { type: "LEADER_LOST", reason: `server ${value("follower")} ${LAST_WORDS_OF_CHANGE}` });
   else if (message.startsWith("leading no longer ")) record.roleEnds(atMs, { type: value("reason") });
-  else if (message.startsWith("the list of servers has changed")) record.votersChanged(atMs, votersIn(value("list")));
+  else if (message.startsWith("the configuration has changed"))
+    record.votersChanged(atMs, votersIn(value("configuration")));
   else if (message.startsWith("synchronizing a learner ")) record.learnerJoined(atMs, Number(value("sid")));
   else if (message.startsWith("a learner left ")) {
     record.learnerLeft(atMs, Number(value("sid")), value("reason") === "LEARNER_SILENT");
@@ -60,7 +61,7 @@ function valueIn(message: string, key: string): string {
 }
 
 /** Ids in lines like `server.1=host:2888:3888:participant;2181`. */
-function votersIn(list: string): number[] {
-  const servers = [...list.matchAll(/^server\.(\d+)=(.*)$/gm)];
+function votersIn(configuration: string): number[] {
+  const servers = [...configuration.matchAll(/^server\.(\d+)=(.*)$/gm)];
   return servers.filter(([, , address = ""]) => !address.includes(":observer")).map(([, id]) => Number(id));
 }

@@ -13,7 +13,7 @@ import { type Member, type Software, survey } from "./survey.ts";
 const HELP = `Usage: zoetrope check-migration [OPTIONS] SERVERS
 
 Tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while clients work. Call it before
-each step and after the last one. It checks that every server is in step, and names the next one. It changes nothing.
+each step and after the last one. It checks that every server is caught up, and names the next one. It changes nothing.
 
   SERVERS          the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)
   --config FILE    on the machine of the next server: its zoo.cfg. Checks the settings and the data directory too
@@ -57,7 +57,7 @@ async function check(servers: string, to: Software, file: string | null): Promis
   say(...table(found.members));
   const { problems, next, remarks } = planFor(found, to, files.id);
   if (next === null && problems.length === 0) {
-    say("", `All servers run ${to} and are in step. Nothing is left to replace.`);
+    say("", `All servers run ${to} and are caught up. Nothing is left to replace.`);
     return 0;
   }
   const mistaken: string[] = [];
@@ -104,7 +104,7 @@ function table(members: readonly Member[]): string[] {
     address,
     software === null ? "unknown" : software === "Zoetrope" ? software : `${software} ${version}`,
     mode ?? "does not serve",
-    problem === null ? "in step" : "not in step",
+    problem === null ? "caught up" : "not caught up",
   ]);
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   return rows.map((row) =>

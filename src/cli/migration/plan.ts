@@ -56,7 +56,7 @@ function remarksOn(next: Member, members: readonly Member[]): string[] {
     return ["Clients wait until the new server runs, because the others are no quorum without it."];
   if (next.mode !== "leader") return ["Its clients connect to another server and keep their sessions."];
   return next.software === "Zoetrope"
-    ? ["It hands the leadership over when it is stopped."]
+    ? ["It transfers the leadership when it is stopped."]
     : ["When it stops, another server is elected. Writes wait for about a second."];
 }
 

@@ -1,4 +1,7 @@
-/** Asks each server of a running ensemble what it is, and whether it is in step. Works with Apache ZooKeeper's servers too. */
+/**
+ * Asks each server of a running ensemble what it is, and whether it is caught up. Works with Apache ZooKeeper's servers
+ * too.
+ */
 import { setTimeout as passes } from "node:timers/promises";
 import { parseConnectString } from "../../client/connection/connect-string.ts";
 import { connect } from "../../client/index.ts";
@@ -16,7 +19,7 @@ export interface Member {
   readonly version: string | null;
   /** leader, follower, observer, standalone or read-only; null if it does not serve. */
   readonly mode: string | null;
-  /** Why it is not in step, as the end of a sentence that begins with its name; null if it is. */
+  /** Why it is not caught up, as the end of a sentence that begins with its name; null if it is. */
   readonly problem: string | null;
 }
 
@@ -59,7 +62,7 @@ async function ask(host: string, port: number): Promise<Answer> {
   if (version === null) return { member: { ...silent, problem: refusalIn(text) }, config: "" };
   const software = /^Zookeeper version: \S*-zoetrope-/m.test(text) ? "Zoetrope" : "ZooKeeper";
   const mode = /^Mode: (.+)$/m.exec(text)?.[1] ?? null;
-  const { id, config, problem } = await inStep(address);
+  const { id, config, problem } = await caughtUp(address);
   return { member: { address, id, software, version, mode, problem }, config };
 }
 
@@ -72,7 +75,7 @@ function refusalIn(answer: string): string {
 }
 
 /** A `sync` is answered when the server has applied everything that the leader had committed. */
-async function inStep(address: string): Promise<{ id: number | null; config: string; problem: string | null }> {
+async function caughtUp(address: string): Promise<{ id: number | null; config: string; problem: string | null }> {
   const zk = connect(address, { timeoutMs: PATIENCE_MS });
   const late = new AbortController();
   let id: number | null = null;

@@ -41,7 +41,7 @@ test("quotas are set and printed as in zkCli", async (t) => {
   expect(await cli(ensemble, "ls", "/zookeeper/quota")).toBe("[]\n");
 });
 
-test("the server list is printed, and invalid changes are refused", async (t) => {
+test("the configuration is printed, and invalid changes are refused", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
   expect(await cli(ensemble, "config")).toMatch(/^server\.1=s1:2888:3888:participant\n.*\nversion=0\n$/s);
   expect(await cli(ensemble, "reconfig", "-add", "server.4=a:1:2;3")).toMatch(/KeeperErrorCode = /);

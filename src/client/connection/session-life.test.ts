@@ -130,7 +130,7 @@ test("subscribers receive every operation; without subscribers nothing is comput
   ]);
 });
 
-test("several reads are executed at the same moment, and getConfig returns the server list", async (t) => {
+test("several reads are executed at the same moment, and getConfig returns the configuration", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/a/b": "1" } });
   const zk = ensemble.connect();
   const results = await zk.multiRead([

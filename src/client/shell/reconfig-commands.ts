@@ -1,4 +1,4 @@
-/** config and reconfig: the ensemble's server list (GetConfigCommand, ReconfigCommand). */
+/** config and reconfig: the ensemble's configuration (GetConfigCommand, ReconfigCommand). */
 import { readFileSync } from "node:fs";
 import { BadArguments, type ReconfigOptions } from "../index.ts";
 import type { Command } from "./command.ts";
@@ -34,7 +34,7 @@ export const reconfig: Command = {
     const change = changeOf(args, `reconfig ${this.usage}`);
     const { data, stat } = await scope.zk.reconfig(change).catch((error: unknown) => {
       if (error instanceof BadArguments)
-        scope.complain("If you may change the list, the leader's log says why this is refused.");
+        scope.complain("If you may change the configuration, the leader's log says why this is refused.");
       throw error;
     });
     const text = String(data);

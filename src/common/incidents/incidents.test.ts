@@ -54,11 +54,11 @@ const cut = {
   undo: (world, server) => cables(world, server, "join"),
 } as const satisfies Partial<Plant>;
 
-const handOver = {
-  cause: "handed over",
+const transfer = {
+  cause: "transferred",
   act: (world, server) => {
     const successor = (server === 1 ? 2 : 1) as ServerId;
-    world.servers[server - 1]?.input({ type: "HAND_OVER_ORDERED", successor });
+    world.servers[server - 1]?.input({ type: "TRANSFER_ORDERED", successor });
   },
 } as const satisfies Partial<Plant>;
 
@@ -67,7 +67,7 @@ const PLANTS: readonly Plant[] = [
   { name: "the leader is stopped", kind: "no leader", victims: leader, ...stop },
   { name: "the leader is paused", kind: "no leader", victims: leader, ...pause },
   { name: "the leader is cut off", kind: "no leader", victims: leader, ...cut },
-  { name: "the leadership is handed over", kind: "no leader", victims: leader, ...handOver },
+  { name: "the leadership is transferred", kind: "no leader", victims: leader, ...transfer },
   { name: "most followers are killed", kind: "no leader", victims: majority, ...kill },
   { name: "most followers are stopped", kind: "no leader", victims: majority, ...stop },
   { name: "most followers are paused", kind: "no leader", victims: majority, ...pause },

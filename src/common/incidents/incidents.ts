@@ -149,10 +149,10 @@ class History {
     if (end?.event.type === "COUNTER_EXHAUSTED") return [{ server: leader, cause: "counter exhausted" }];
     if (end?.event.type === "REPLACED") return [{ server: leader, cause: "replaced" }];
     if (end !== null && !votes(life, end.atMs)) return [{ server: leader, cause: "removed" }];
-    if (end?.event.type === "HANDED_OVER") {
-      // A leader that is stopped hands over before it ends.
+    if (end?.event.type === "LEADERSHIP_TRANSFERRED") {
+      // A leader that is stopped transfers the leadership before it ends.
       const isStopped = life.stopped && lastMs(life) <= end.atMs + TOGETHER_MS;
-      return [{ server: leader, cause: isStopped ? "stopped" : "handed over" }];
+      return [{ server: leader, cause: isStopped ? "stopped" : "transferred" }];
     }
     // If the leader gave up before most followers had given it up, the followers had the problem.
     const before = left.filter(
@@ -251,7 +251,7 @@ class History {
   }
 }
 
-/** Whether the server was a voter at that time, by the last list of servers that it had then. */
+/** Whether the server was a voter at that time, by the last configuration that it had then. */
 function votes({ server, voters, steps }: Life, atMs: number): boolean {
   const change = steps.findLast((step) => step.event.type === "MEMBERSHIP_CHANGED" && step.atMs <= atMs);
   const quorum = change?.event["quorum"] as { readonly voters: readonly number[] } | undefined;

@@ -23,8 +23,8 @@ export type Cause =
   /** The last transaction number of the epoch was used. */
   | "counter exhausted"
   /** An operator has made another server the leader. */
-  | "handed over"
-  /** A reconfig removed it from the list of servers, or made it an observer. */
+  | "transferred"
+  /** A reconfig removed it from the configuration, or made it an observer. */
   | "removed"
   /** A reconfig removed it, made it an observer or changed its address; an Apache log does not tell which. */
   | "replaced"
@@ -38,7 +38,7 @@ export interface Life {
    */
   readonly beganMs: number;
   readonly voters: readonly number[];
-  /** Steps that changed a state, a learner's leaving and changes of the list of servers; oldest first. */
+  /** Steps that changed a state, a learner's leaving and changes of the configuration; oldest first. */
   readonly steps: Step[];
   /** Whether the server was shut down in order; otherwise it was killed or is still running. */
   stopped: boolean;

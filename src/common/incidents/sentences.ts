@@ -13,7 +13,7 @@ export const DID: Readonly<Record<Cause, readonly [one: string, several: string]
   "disk failed": ["stopped because its disk failed", "stopped because their disks failed"],
   "disk full": ["could not write because its disk was full", "could not write because their disks were full"],
   "counter exhausted": ["had used up its epoch's transaction numbers", "had used up their epoch's transaction numbers"],
-  "handed over": ["handed the leadership over, as ordered", "handed the leadership over, as ordered"],
+  transferred: ["transferred the leadership, as ordered", "transferred the leadership, as ordered"],
   removed: ["was removed from the voters", "were removed from the voters"],
   replaced: ["was replaced by a reconfig", "were replaced by a reconfig"],
   unknown: ["was lost for an unknown reason", "were lost for an unknown reason"],

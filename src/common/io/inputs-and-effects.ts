@@ -58,7 +58,7 @@ export type Input =
   /** An operator requests a snapshot. */
   | { readonly type: "SNAPSHOT_ORDERED" }
   /** An operator wants this follower to lead instead of this server. */
-  | { readonly type: "HAND_OVER_ORDERED"; readonly successor: ServerId }
+  | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId }
   | { readonly type: "STOP" };
 
 export type SocketEffect =

@@ -42,7 +42,7 @@ function started(text: string) {
   return { folder, file, files, reports, read, start };
 }
 
-test("the list is written to its own file, and the rest of zoo.cfg is unchanged", async () => {
+test("the configuration is written to its own file, and the rest of zoo.cfg is unchanged", async () => {
   const { folder, file, files, reports, read } = started(STATIC);
   files.keep("server.1=a:2888:3888:participant\nserver.10=d:2888:3888:observer\nversion=100000000");
   files.keep("server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\nversion=100000007");
@@ -70,7 +70,7 @@ test("the list is written to its own file, and the rest of zoo.cfg is unchanged"
   ]);
 });
 
-test("a removed server keeps the last list that contains it", async () => {
+test("a removed server keeps the last configuration that contains it", async () => {
   const { files, read, folder } = started(STATIC);
   files.keep("server.2=b:2888:3888:participant\nversion=100000000");
   await files.settled();
@@ -87,7 +87,7 @@ test("a file that cannot be written is a warning", async () => {
 
 const TWO = "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\nversion=100000007";
 
-test("a list counts as edited unless the server has written it or has served with it", async () => {
+test("a configuration counts as edited unless the server has written it or has served with it", async () => {
   const { file, files, start, read } = started(STATIC);
   files.keep(TWO);
   await files.settled();
@@ -107,7 +107,7 @@ test("zoo.cfg and its copies keep its permissions, whatever files were there", a
   expect(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([0o640, 0o640, 0o640]);
 });
 
-test("the client port returns to zoo.cfg when the list loses it", async () => {
+test("the client port returns to zoo.cfg when the configuration loses it", async () => {
   const { files, read } = started(STATIC);
   files.keep(TWO);
   files.keep(TWO.replace(";0.0.0.0:2181", ""));

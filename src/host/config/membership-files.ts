@@ -1,9 +1,10 @@
 /**
  * Files that a server writes after a reconfig, as Apache ZooKeeper does (QuorumPeerConfig.writeDynamicConfig,
- * editStaticConfig): `zoo.cfg.dynamic.VERSION` contains the list, and zoo.cfg refers to it.
+ * editStaticConfig): `zoo.cfg.dynamic.VERSION` contains the configuration, and zoo.cfg refers to it.
  *
- * These files may be read-only, or generated anew at each start, so a server also finds the list of the last reconfig in
- * its tree. A record in the data directory tells a file that is only out of date from one that the operator has edited.
+ * These files may be read-only, or generated anew at each start, so a server also finds the configuration of the last
+ * reconfig in its tree. A record in the data directory tells a file that is only out of date from one that the operator
+ * has edited.
  */
 import { existsSync, rmSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
@@ -12,25 +13,25 @@ import type { Reporter } from "../../common/io/environment.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { membershipOf } from "../../server/config/config.ts";
 import { membershipText } from "../../server/config/ensemble/membership.ts";
-import type { ListHistory } from "../../server/replication/membership/ensemble-membership.ts";
+import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
 
 /**
- * Its lines: the version of the list that was last in force, the list that the operator gave, and the lists that the
- * configuration had before and after this server last wrote it.
+ * Its lines: the version of the configuration that was last in force, the configuration that the operator gave, and the
+ * configurations that the configuration had before and after this server last wrote it.
  */
 const RECORD = "zoetrope.lists";
 
-/** Writes lists in the order in which they took effect, one file at a time. */
+/** Writes configurations in the order in which they took effect, one file at a time. */
 export class MembershipFiles {
-  readonly history: ListHistory;
+  readonly history: ConfigurationHistory;
   readonly #config: ServerConfig;
   readonly #report: Reporter;
   readonly #record: string;
-  /** The last list that the operator gave, in one line. */
+  /** The last configuration that the operator gave, in one line. */
   readonly #given: string;
-  /** The list that the configuration has now, in one line. */
+  /** The configuration that the files have now, in one line. */
   #configured: string;
   #written: Promise<void> = Promise.resolve();
 
@@ -41,7 +42,7 @@ export class MembershipFiles {
     this.#report = report;
     this.#record = join(snap, RECORD);
     this.#configured = oneLine(membershipText(membershipOf(config)));
-    // By removing currentEpoch, the operator makes a server forget all earlier lists.
+    // By removing currentEpoch, the operator makes a server forget all earlier configurations.
     if (!existsSync(join(snap, "currentEpoch"))) rmSync(this.#record, { force: true });
     const [version = "", ...known] = readIfThere(this.#record)?.split("\n") ?? [];
     const edited = !known.includes(this.#configured);
@@ -49,19 +50,21 @@ export class MembershipFiles {
     this.history = { edited, lastVersion: Number.parseInt(version, 16) || 0 };
   }
 
-  /** @param list as in /zookeeper/config, with its version */
-  keep(list: string): void {
-    const lines = list.split("\n");
+  /** @param configuration as in /zookeeper/config, with its version */
+  keep(configuration: string): void {
+    const lines = configuration.split("\n");
     const version = lines.pop()?.replace("version=", "") ?? "";
     const failed = (where: string) => (error: Error) => {
-      const message = `The ensemble's new list of servers is in force, and could not be written ${where}: ${error.message}.`;
+      const message = `The ensemble's new configuration is in force, and could not be written ${where}: ${error.message}.`;
       this.#report({ level: "warn", message });
     };
     this.#written = this.#written
-      .then(() => replaceFile(this.#record, [version, this.#given, this.#configured, oneLine(list)].join("\n")))
+      .then(() =>
+        replaceFile(this.#record, [version, this.#given, this.#configured, oneLine(configuration)].join("\n")),
+      )
       .catch(failed(`to ${this.#record}`))
       .then(async () => {
-        if (await this.#write(lines, version)) this.#configured = oneLine(list);
+        if (await this.#write(lines, version)) this.#configured = oneLine(configuration);
       })
       .catch(failed(`beside ${this.#config.file}`));
   }
@@ -71,11 +74,11 @@ export class MembershipFiles {
     return this.#written;
   }
 
-  /** @returns whether the configuration has this list now */
+  /** @returns whether the files have this configuration now */
   async #write(lines: string[], version: string): Promise<boolean> {
     const { serverId } = this.#config;
     const file = await realpath(this.#config.file);
-    // A server cannot start with a list that does not contain it, not even to be added again later.
+    // A server cannot start with a configuration that does not contain it, not even to be added again later.
     const own = lines.find((line) => line.startsWith(`server.${serverId}=`));
     if (own === undefined) return false;
     const dynamicFile = `${file}.dynamic.${version}`;
@@ -90,9 +93,12 @@ export class MembershipFiles {
   }
 }
 
-const oneLine = (list: string): string => list.split("\n").sort().join(" ");
+const oneLine = (configuration: string): string => configuration.split("\n").sort().join(" ");
 
-/** If a reconfig takes the client address out of the list, zoo.cfg needs it, or the next start would open no client port. */
+/**
+ * If a reconfig takes the client address out of the configuration, zoo.cfg needs it, or the next start would open no
+ * client port.
+ */
 function withClientPort(text: string, { clientPort, clientPortAddress }: ServerConfig): string {
   if (clientPort === null || /^\s*clientPort[=:\s]/m.test(text)) return text;
   return `clientPort=${clientPort}\n${clientPortAddress === null ? "" : `clientPortAddress=${clientPortAddress}\n`}${text}`;

@@ -14,7 +14,7 @@ import { adminRoutes } from "./admin-server.ts";
 import { type Site, siteOf } from "./callers.ts";
 import { type HttpRoute, HttpService, type HttpsOptions, type Upgrade } from "./http-service.ts";
 import { inspectorRoute, sendInspection } from "./inspector.ts";
-import { handOverRoute } from "./leadership-transfer-route.ts";
+import { leadershipTransferRoute } from "./leadership-transfer-route.ts";
 import { metricsRoutes } from "./metrics-server.ts";
 import { restoreRoutes } from "./restore-route.ts";
 import { snapshotRoute } from "./snapshot-route.ts";
@@ -25,8 +25,8 @@ import { webClients } from "./web-clients.ts";
 export interface HttpServiceActs {
   /** Begins a snapshot, unless one is being written. */
   readonly orderSnapshot: () => void;
-  /** Begins to hand over the leadership; `ServerView.handOver` shows the outcome. */
-  readonly handOver: (successor: ServerId) => void;
+  /** Begins to transfer the leadership; `ServerView.leadershipTransfer` shows the outcome. */
+  readonly transferLeadership: (successor: ServerId) => void;
   /** Restarts the server with this tree. @returns the first zxid of its history */
   readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
   /** Adds a client whose bytes arrive through the AdminServer; `carrier` is the connection that transports them. */
@@ -105,7 +105,10 @@ function servicesOf(
       routes: [
         ...snapshot.map((route) => restricted("snapshot", route)),
         ...restore.map((route) => restricted("restore", route)),
-        restricted("lead", handOverRoute({ path: `${config.adminCommandUrl}/lead`, server, order: acts.handOver })),
+        restricted(
+          "lead",
+          leadershipTransferRoute({ path: `${config.adminCommandUrl}/lead`, server, order: acts.transferLeadership }),
+        ),
         inspectorRoute(),
         ...adminRoutes(server, config.adminCommandUrl),
         ...metricsRoutes(server, config.metricsExportProcess),

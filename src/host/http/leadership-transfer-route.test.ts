@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import { expect, test } from "vitest";
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import type { HandOverView, ServerView } from "../../server/admin/view.ts";
+import type { LeadershipTransferView, ServerView } from "../../server/admin/view.ts";
 import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
 import type { Caller } from "./http-service.ts";
-import { handOverRoute } from "./leadership-transfer-route.ts";
+import { leadershipTransferRoute } from "./leadership-transfer-route.ts";
 
 interface Asked {
   readonly view?: Partial<ServerView>;
@@ -13,13 +13,13 @@ interface Asked {
 }
 
 const id = (number: number): ServerId => number as ServerId;
-const handOver = (refusal: string | null): HandOverView => ({ successor: id(2), ended: true, refusal });
+const transfer = (refusal: string | null): LeadershipTransferView => ({ successor: id(2), ended: true, refusal });
 
 /** Asks server 1, which leads servers 1 and 2. `ordered`: the successors that it was given. */
 async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
   const server = exampleServer("leader", memberConfig);
   const ordered: number[] = [];
-  const route = handOverRoute({
+  const route = leadershipTransferRoute({
     path: "/commands/lead",
     server: { ...server, view: { ...server.view, leaderId: () => id(1), ...view } },
     order: (successor) => ordered.push(successor),
@@ -48,16 +48,16 @@ test.each<[string, Asked, number, string]>([
   ],
   [
     "a leader that is doing it already",
-    { view: { handOver: () => ({ successor: id(3), ended: false, refusal: null }) } },
+    { view: { leadershipTransfer: () => ({ successor: id(3), ended: false, refusal: null }) } },
     409,
-    "The leadership is just being handed over to server 3",
+    "The leadership is just being transferred to server 3",
   ],
 ])("refused without an order: %s", async (_, asked, status, error) => {
   expect(await ask(asked)).toEqual({ status, error, ordered: [] });
 });
 
 test("the answer names the new leader", async () => {
-  const refused = await ask({ view: { handOver: () => handOver("server 2 is unreachable") } });
+  const refused = await ask({ view: { leadershipTransfer: () => transfer("server 2 is unreachable") } });
   expect(refused).toEqual({
     status: 409,
     error: "The leader has not changed: server 2 is unreachable",
@@ -65,7 +65,7 @@ test("the answer names the new leader", async () => {
   });
   const leaders = (after: number): Partial<ServerView> => {
     let asked = 0;
-    return { handOver: () => handOver(null), leaderId: () => id(asked++ === 0 ? 1 : after) };
+    return { leadershipTransfer: () => transfer(null), leaderId: () => id(asked++ === 0 ? 1 : after) };
   };
   expect(await ask({ view: leaders(2) })).toEqual({ status: 200, error: null, ordered: [2] });
   const other = await ask({ view: leaders(3) });

@@ -6,7 +6,7 @@ import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 import { problem } from "./snapshot-route.ts";
 
-export interface HandOverRouteOptions {
+export interface LeadershipTransferRouteOptions {
   readonly path: string;
   readonly server: OperatedServer;
   /** Passes the request to the server. */
@@ -19,7 +19,7 @@ const ELECTION_MS = 10_000;
 
 const no = (status: number, error: string): HttpAnswer => problem(status, error, "lead");
 
-export function handOverRoute({ path, server: { view }, order }: HandOverRouteOptions): HttpRoute {
+export function leadershipTransferRoute({ path, server: { view }, order }: LeadershipTransferRouteOptions): HttpRoute {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
     const text = url.searchParams.get("server") ?? "";
@@ -31,9 +31,9 @@ export function handOverRoute({ path, server: { view }, order }: HandOverRouteOp
     const leader = view.leaderId();
     if (leader === successor) return no(409, `Server ${successor} already leads`);
     if (mode !== "leader") return elsewhere(leader);
-    const present = view.handOver();
+    const present = view.leadershipTransfer();
     if (present?.ended === false)
-      return no(409, `The leadership is just being handed over to server ${present.successor}`);
+      return no(409, `The leadership is just being transferred to server ${present.successor}`);
     order(successor);
     return outcome(view, successor);
   };
@@ -49,8 +49,8 @@ function elsewhere(leader: ServerId | null): HttpAnswer {
 }
 
 async function outcome(view: ServerView, successor: ServerId): Promise<HttpAnswer> {
-  while (view.handOver()?.ended === false) await sleep(POLL_MS);
-  const reason = view.handOver()?.refusal ?? null;
+  while (view.leadershipTransfer()?.ended === false) await sleep(POLL_MS);
+  const reason = view.leadershipTransfer()?.refusal ?? null;
   if (reason !== null) return no(409, `The leader has not changed: ${reason}`);
   const deadlineMs = view.monotonicMs() + ELECTION_MS;
   while (view.mode() === null) {

@@ -81,17 +81,17 @@ export interface ServerView {
   unreachable(): readonly ServerSpec[];
   /** The leader that this server follows, or itself; null while there is none, and standalone. */
   leaderId(): ServerId | null;
-  /** The latest request to hand over the leadership; null if there was none since the start. */
-  handOver(): HandOverView | null;
+  /** The latest request to transfer the leadership; null if there was none since the start. */
+  leadershipTransfer(): LeadershipTransferView | null;
   /** For an observer, the id of the server it learns from; null otherwise. */
   observedServerId(): number | null;
   /** The mask of ZooTrace. It has no effect here, and is kept so that `gtmk` returns what `stmk` has set. */
   traceMask(): bigint;
 }
 
-export interface HandOverView {
+export interface LeadershipTransferView {
   readonly successor: ServerId;
-  /** Whether the hand-over has ended, with or without success. */
+  /** Whether the transfer has ended, with or without success. */
   readonly ended: boolean;
   /** Why this server continues to lead, as a clause; null before the end, and if the successor is ready. */
   readonly refusal: string | null;

@@ -61,7 +61,7 @@ describe("a standard zoo.cfg", () => {
     expect(parseConfig(`${one}standaloneEnabled=false`, "zoo.cfg").config.standalone).toBe(false);
   });
 
-  test("without a server list is refused if standaloneEnabled=false, because three such servers would have separate histories", () => {
+  test("without server.N lines is refused if standaloneEnabled=false, because three such servers would have separate histories", () => {
     const text = "dataDir=/d\nclientPort=2181\nstandaloneEnabled=false";
     expect(() => parseConfig(text, "zoo.cfg")).toThrow("expected at least one server.N line");
   });
@@ -168,8 +168,8 @@ describe("a wrong value prevents the start and is reported with key, line and ex
       "server.257",
       "numbers that differ by no multiple of 256, because 1 and 257 would give out the same session ids",
     ],
-    ["weight.9=2", "weight.9", "a member of the server list"],
-    ["group.1=1:9", "group.1", "members of the server list; there is no server.9"],
+    ["weight.9=2", "weight.9", "the id of a server.N line"],
+    ["group.1=1:9", "group.1", "ids of server.N lines; there is no server.9"],
   ])("%s", (line, key, expected) => {
     expect(failure(`${ensemble}${line}`)).toMatchObject({ key, line: 10, expected });
   });
@@ -213,9 +213,9 @@ describe("myid", () => {
       "/var/lib/zoetrope/myid: myid is missing; expected a file with this server's number, one of 1, 2, 3.",
     );
   });
-  test("not a number, or not in the list", () => {
-    expect(failure(ensemble, "one").message).toContain("myid=one is wrong; expected a number of the server list");
-    expect(failure(ensemble, "4").message).toContain("myid=4 is wrong; expected a number of the server list: 1, 2, 3");
+  test("not a number, or not in the configuration", () => {
+    expect(failure(ensemble, "one").message).toContain("myid=one is wrong; expected the id of a server.N line");
+    expect(failure(ensemble, "4").message).toContain("myid=4 is wrong; expected the id of a server.N line: 1, 2, 3");
   });
   test("a server line that contradicts the client port", () => {
     expect(failure(ensemble.replace("zoo1:2888:3888", "zoo1:2888:3888;2199"), "1")).toMatchObject({
@@ -272,7 +272,7 @@ describe("warnings are given for", () => {
       "zoo.cfg: 4 voters tolerate no more failed servers than 3 voters do.",
     ]);
   });
-  test("a peerType that differs from the server list", () => {
+  test("a peerType that differs from its server.N line", () => {
     expect(warnings("peerType=observer")).toEqual([
       "zoo.cfg: peerType=observer differs from server.1, which is used: participant.",
     ]);
@@ -445,7 +445,7 @@ describe("incomplete protection prevents the start", () => {
   });
 });
 
-describe("a separate file with the server list", () => {
+describe("a separate file with the dynamic configuration", () => {
   const servers =
     "server.1=a:2888:3888:participant;2181\nserver.2=b:2888:3888;2182\nserver.3=c:2888:3888:observer;2183\n";
   const main = (file: string) =>

@@ -5,10 +5,9 @@
  * Pure: `src/host` reads the files.
  */
 
-import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
-import { MAX_LIST_CHARACTERS, type Membership, quorumOf } from "./ensemble/membership.ts";
+import { MAX_CONFIGURATION_CHARACTERS, type Membership } from "./ensemble/membership.ts";
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
 import { DEFAULTS, isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
@@ -53,9 +52,9 @@ export interface ServerConfig
   readonly groups: ReadonlyMap<number, readonly ServerId[]>;
   /** Default 1. Used only with groups. */
   readonly weights: ReadonlyMap<ServerId, number>;
-  /** Version of the server list: zxid of its last reconfig, 0 for a list written by hand. */
+  /** Version of the configuration: zxid of its last reconfig, 0 for a configuration written by hand. */
   readonly membershipVersion: number;
-  /** This server's role in the server list. */
+  /** This server's role in the configuration. */
   readonly peerType: LearnerKind;
   readonly dataDir: string;
   /** Same as dataDir if not set. */
@@ -90,7 +89,7 @@ class Draft {
   readonly file: string;
   readonly text: string;
   readonly settings: MutableSettings = { ...DEFAULTS };
-  readonly list = new ServerLines();
+  readonly serverLines = new ServerLines();
   readonly warnings: string[] = [];
   readonly #lines = new Map<string, number>();
 
@@ -100,7 +99,7 @@ class Draft {
   }
 
   place(key: string): Place {
-    return this.list.placeOf(key) ?? { file: this.file, line: this.#lines.get(key) ?? null };
+    return this.serverLines.placeOf(key) ?? { file: this.file, line: this.#lines.get(key) ?? null };
   }
 
   missing(key: string, expected: string): ConfigError {
@@ -111,7 +110,7 @@ class Draft {
     const { key, value, line } = entry;
     const place = { file: this.file, line };
     this.#repeated(place, key);
-    if (this.list.take(this.file, entry)) return;
+    if (this.serverLines.take(this.file, entry)) return;
     refuseUnsupportedProtection(place, key, value);
     const rule = ruleFor(key);
     if (rule === undefined) this.warnings.push(unknownKey(place, key, value));
@@ -144,19 +143,19 @@ class Draft {
       );
   }
 
-  /** Reads a file that contains only the server list. */
-  takeServerList(file: string, text: string): void {
-    this.list.version = versionInName(file);
+  /** Reads a file that contains only the dynamic configuration. */
+  takeConfiguration(file: string, text: string): void {
+    this.serverLines.version = versionInName(file);
     for (const entry of parseProperties(text)) {
       const { key, value, line } = entry;
-      const earlier = this.list.placeOf(key);
+      const earlier = this.serverLines.placeOf(key);
       if (earlier !== undefined) this.warnings.push(repeated({ file, line }, key, earlier.line));
-      if (this.list.take(file, entry)) continue;
+      if (this.serverLines.take(file, entry)) continue;
       const version = key === "version" ? parseVersion(value) : null;
       const shown = key === "version" || ruleFor(key)?.secret === false ? value : "…";
       if (version === null)
         throw new ConfigError({ file, line }, key, shown, "nothing but server.N, group.N, weight.N and version=<hex>");
-      this.list.version = version;
+      this.serverLines.version = version;
     }
   }
 
@@ -198,7 +197,7 @@ export function parseConfig(
   for (const entry of parseProperties(text)) draft.take(entry);
   const { dynamicConfigFile } = draft.settings;
   if (dynamicConfigFile !== null) {
-    const [server] = draft.list.servers;
+    const [server] = draft.serverLines.servers;
     if (server !== undefined)
       throw new ConfigError(
         draft.place(`server.${server.id}`),
@@ -206,15 +205,15 @@ export function parseConfig(
         "…",
         `it in ${dynamicConfigFile}`,
       );
-    draft.takeServerList(dynamicConfigFile, readFile(dynamicConfigFile, "server list"));
-    // Apache starts a standalone server in this case: three machines with an emptied list would be three servers that
-    // accept writes.
-    if (draft.list.servers.length === 0) {
+    draft.takeConfiguration(dynamicConfigFile, readFile(dynamicConfigFile, "dynamic configuration"));
+    // Apache starts a standalone server in this case: three machines with an emptied configuration would be three
+    // servers that accept writes.
+    if (draft.serverLines.servers.length === 0) {
       const expected = "a file with the server.N lines, and there are none in it";
       throw new ConfigError(draft.place("dynamicConfigFile"), "dynamicConfigFile", dynamicConfigFile, expected);
     }
   }
-  checkList(draft);
+  checkConfiguration(draft);
   return { config: complete(draft, readFile), warnings: draft.warnings };
 }
 
@@ -229,22 +228,26 @@ function sessionSecret(draft: Draft, readFile: ReadFile): string | null {
   throw new ConfigError(draft.place(key), key, file, `a file with at least ${MIN_SECRET_BYTES} random characters`);
 }
 
-/** The settings on which it depends whether a server list is valid. */
-export type ListSettings = Pick<Settings, "standaloneEnabled" | "multiAddressEnabled" | "extendedTypesEnabled">;
+/** The settings on which it depends whether a configuration is valid. */
+export type ConfigurationSettings = Pick<
+  Settings,
+  "standaloneEnabled" | "multiAddressEnabled" | "extendedTypesEnabled"
+>;
 
 /**
- * Reads the list of a reconfig as its servers will read it from their files at the next start.
+ * Reads the configuration of a reconfig as its servers will read it from their files at the next start.
  * @returns why one of them would not start with these settings, or null
  */
-export function problemOfList(text: string, settings: ListSettings): string | null {
-  if (text.length > MAX_LIST_CHARACTERS) return `the new list has more than ${MAX_LIST_CHARACTERS} characters`;
-  if (text.includes("\\")) return "the new list contains a backslash, which has another meaning in a file";
-  const draft = new Draft("the new list", text);
+export function problemOfConfiguration(text: string, settings: ConfigurationSettings): string | null {
+  if (text.length > MAX_CONFIGURATION_CHARACTERS)
+    return `the new configuration has more than ${MAX_CONFIGURATION_CHARACTERS} characters`;
+  if (text.includes("\\")) return "the new configuration contains a backslash, which has another meaning in a file";
+  const draft = new Draft("the new configuration", text);
   Object.assign(draft.settings, settings);
   try {
-    draft.takeServerList(draft.file, text);
-    checkList(draft);
-    for (const server of draft.list.servers) checkClientPort(draft.file, server, server.client?.port ?? null);
+    draft.takeConfiguration(draft.file, text);
+    checkConfiguration(draft);
+    for (const server of draft.serverLines.servers) checkClientPort(draft.file, server, server.client?.port ?? null);
     return null;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -252,10 +255,10 @@ export function problemOfList(text: string, settings: ListSettings): string | nu
   }
 }
 
-function checkList(draft: Draft): void {
-  const { list, settings, warnings } = draft;
-  warnings.push(...list.check(settings.extendedTypesEnabled));
-  const several = list.servers.find(({ others }) => others !== undefined);
+function checkConfiguration(draft: Draft): void {
+  const { serverLines, settings, warnings } = draft;
+  warnings.push(...serverLines.check(settings.extendedTypesEnabled));
+  const several = serverLines.servers.find(({ others }) => others !== undefined);
   if (several !== undefined && !settings.multiAddressEnabled && !isStandalone(draft))
     throw draft.missing("multiAddress.enabled", `true, because server.${several.id} has several addresses`);
 }
@@ -269,11 +272,11 @@ function checkClientPort(file: string, server: ServerSpec, clientPort: number | 
 }
 
 function complete(draft: Draft, readFile: ReadFile): ServerConfig {
-  const { file, settings, list, warnings } = draft;
+  const { file, settings, serverLines, warnings } = draft;
   const { dataDir } = settings;
   if (dataDir === null)
     throw draft.missing("dataDir", "the directory for snapshots (and the log, unless dataLogDir is set)");
-  const { servers } = list;
+  const { servers } = serverLines;
   const standalone = isStandalone(draft);
   if (!standalone) checkEnsemble(draft);
   else if (servers.length === 1) warnings.push(`${file}: only one server line, so this server is standalone.`);
@@ -314,9 +317,9 @@ function complete(draft: Draft, readFile: ReadFile): ServerConfig {
     serverId: 0 as ServerId,
     standalone,
     servers,
-    groups: list.groups,
-    weights: list.weights,
-    membershipVersion: list.version,
+    groups: serverLines.groups,
+    weights: serverLines.weights,
+    membershipVersion: serverLines.version,
     peerType: "participant",
     dataDir,
     dataLogDir: settings.dataLogDir ?? dataDir,
@@ -343,11 +346,11 @@ function sessionTimeouts(draft: Draft): { minSessionTimeoutMs: number; maxSessio
 }
 
 function isStandalone(draft: Draft): boolean {
-  const { servers } = draft.list;
+  const { servers } = draft.serverLines;
   const voters = servers.filter((server) => server.kind === "participant").length;
   const observer = servers.find((server) => server.kind === "observer");
   if (servers.length === 0 && !draft.settings.standaloneEnabled) {
-    const expected = "at least one server.N line, because a server without a list is a standalone one";
+    const expected = "at least one server.N line, because a server without one is a standalone one";
     throw new ConfigError(draft.place("standaloneEnabled"), "standaloneEnabled", "false", expected);
   }
   const standalone = servers.length === 0 || (voters === 1 && draft.settings.standaloneEnabled);
@@ -361,12 +364,12 @@ function isStandalone(draft: Draft): boolean {
 }
 
 function checkEnsemble(draft: Draft): void {
-  const { file, list, warnings } = draft;
+  const { file, serverLines, warnings } = draft;
   const isMissing = (key: string) => draft.place(key).line === null;
   if (isMissing("initLimit")) throw draft.missing("initLimit", "ticks a follower may take to connect and synchronize");
   if (isMissing("syncLimit")) throw draft.missing("syncLimit", "ticks a follower may lag behind its leader");
-  const voters = list.servers.filter((server) => server.kind === "participant").length;
-  if (list.groups.size > 0) return;
+  const voters = serverLines.servers.filter((server) => server.kind === "participant").length;
+  if (serverLines.groups.size > 0) return;
   if (voters === 2) warnings.push(`${file}: with two voters no server may fail; use three.`);
   else if (voters % 2 === 0)
     warnings.push(`${file}: ${voters} voters tolerate no more failed servers than ${voters - 1} voters do.`);
@@ -388,7 +391,7 @@ export function withMyId(parsed: ParsedConfig, myid: string | null): ParsedConfi
   const serverId = parseServerId(first.trim());
   const own = config.servers.find((server) => server.id === serverId);
   if (serverId === null || own === undefined)
-    throw new ConfigError({ file, line: 1 }, "myid", first, `a number of the server list: ${ids}`);
+    throw new ConfigError({ file, line: 1 }, "myid", first, `the id of a server.N line: ${ids}`);
   const warnings = [...parsed.warnings];
   const withClient = withClientAddress(config, own, warnings);
   checkClientPort(config.file, own, withClient.clientPort);
@@ -423,15 +426,10 @@ function withClientAddress(config: ServerConfig, own: ServerSpec, warnings: stri
   return { ...config, clientPort: port, clientPortAddress: host };
 }
 
-// The server list, group and weight lines of a configuration as a Membership.
+// The server, group and weight lines as a Membership.
 
-/** Without reconfigEnabled, every list is treated like one from a file, whatever its version. */
+/** Without reconfigEnabled, every configuration is treated like one from a file, whatever its version. */
 export function membershipOf(config: ServerConfig): Membership {
   const { servers, groups, weights, reconfigEnabled, membershipVersion } = config;
   return { version: reconfigEnabled ? membershipVersion : 0, servers, groups, weights };
-}
-
-/** The quorum rule of a configuration. */
-export function deciding(config: ServerConfig): QuorumConfig {
-  return config.standalone ? { voters: [config.serverId] } : quorumOf(membershipOf(config));
 }

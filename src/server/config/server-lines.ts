@@ -1,5 +1,5 @@
 /**
- * The lines of the server list: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in its
+ * The lines of the configuration: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in its
  * `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
  */
 import type { ServerId } from "../../../spec/vocabulary.ts";
@@ -9,7 +9,7 @@ import type { PropertyEntry } from "./properties.ts";
 
 const MAX_SERVER_ID = 2 ** 31 - 1;
 
-/** Reads the lines of one server list and remembers their locations for messages. */
+/** Reads the lines of one configuration and remembers their locations for messages. */
 export class ServerLines {
   readonly groups = new Map<number, readonly ServerId[]>();
   readonly weights = new Map<ServerId, number>();
@@ -23,12 +23,12 @@ export class ServerLines {
     return [...this.#specs.values()].sort((a, b) => a.id - b.id);
   }
 
-  /** Location of a key, if it belongs to the server list. */
+  /** Location of a key, if it belongs to the configuration. */
   placeOf(key: string): Place | undefined {
     return this.#places.get(key);
   }
 
-  /** Reads a line if it belongs to the server list; returns whether it does. @throws ConfigError */
+  /** Reads a line if it belongs to the configuration; returns whether it does. @throws ConfigError */
   take(file: string, { key, value, line }: PropertyEntry): boolean {
     const [, kind, number] = /^(server|group|weight)\.(.*)$/.exec(key) ?? [];
     if (kind === undefined) return false;
@@ -89,13 +89,13 @@ export class ServerLines {
     for (const [group, members] of this.groups) {
       for (const id of members) {
         const fail = (expected: string) => this.#wrong(`group.${group}`, members.join(":"), expected);
-        if (!known.has(id)) throw fail(`members of the server list; there is no server.${id}`);
+        if (!known.has(id)) throw fail(`ids of server.N lines; there is no server.${id}`);
         if (groupOf.has(id)) throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
         groupOf.set(id, group);
       }
     }
     for (const [id, weight] of this.weights)
-      if (!known.has(id)) throw this.#wrong(`weight.${id}`, String(weight), "a member of the server list");
+      if (!known.has(id)) throw this.#wrong(`weight.${id}`, String(weight), "the id of a server.N line");
     if (this.groups.size === 0) return;
     for (const server of this.servers)
       if (server.kind === "participant" && !groupOf.has(server.id))

@@ -20,14 +20,14 @@ export interface Settings
   readonly connectToLearnerMasterLimitTicks: number | null;
   readonly dataDir: string | null;
   readonly dataLogDir: string | null;
-  /** File with the server list, if it is not in zoo.cfg. */
+  /** File with the dynamic configuration, if it is not in zoo.cfg. */
   readonly dynamicConfigFile: string | null;
   /** null: no client port is opened, unless the server's own `server.N` line has one. */
   readonly clientPort: number | null;
   /** null: all addresses. */
   readonly clientPortAddress: string | null;
   readonly clientPortListenBacklog: number;
-  /** null: the role comes from the server list. */
+  /** null: the role comes from its server.N line. */
   readonly peerTypeSet: LearnerKind | null;
   /** null: 2 ticks, 20 ticks. */
   readonly minSessionTimeoutSet: number | null;

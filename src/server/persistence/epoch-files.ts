@@ -1,7 +1,7 @@
 /**
  * acceptedEpoch and currentEpoch: one decimal number each, replaced atomically (AtomicFileOutputStream). Durable means:
  * content synced before the rename, directory synced after it. The second line of currentEpoch is our own extension,
- * which Apache ZooKeeper does not read and removes with its next write: the server lists that decided the epoch
+ * which Apache ZooKeeper does not read and removes with its next write: the configurations that decided the epoch
  * (src/server/replication/membership/joint-configuration.ts).
  *
  * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is

@@ -41,7 +41,7 @@ export function firstZxidAfter(newest: Zxid, given: string | null = null): Zxid 
 
 export interface NewHistoryOptions {
   readonly disk: DiskClient;
-  /** Loses its sessions, ephemeral nodes and server list. Must not be changed until `done`. */
+  /** Loses its sessions, ephemeral nodes and configuration. Must not be changed until `done`. */
   readonly database: Database;
   /** From `firstZxidAfter`. */
   readonly zxid: Zxid;

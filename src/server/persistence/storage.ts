@@ -172,7 +172,7 @@ export class Storage {
 
   /**
    * Changes the note in currentEpoch. NOTE_WRITTEN reports that it is durable. Txns that are appended later are written
-   * after it: the next change of the server list must not be found beside a note that does not know of this one.
+   * after it: the next change of the configuration must not be found beside a note that does not know of this one.
    */
   writeNote(currentEpoch: Epoch, note: string | null): void {
     if (this.#over || !this.logsTxns) return;

@@ -23,10 +23,10 @@ import { connectTimeoutMs, ElectionPort } from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
 import { EARLY_LEARNERS, EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
-import { HAND_OVER, HandOver, successorOf } from "./leader/leadership-transfer.ts";
+import { LeadershipTransfer, successorOf, TRANSFER_DEADLINE } from "./leader/leadership-transfer.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
 import { Primary } from "./leader/primary.ts";
-import { EnsembleMembership, type ListHistory } from "./membership/ensemble-membership.ts";
+import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
 import { LiveReconfiguration, ROLE_CHANGE, STEP_DOWN } from "./membership/live-reconfiguration.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
 import { OwnPorts } from "./own-ports.ts";
@@ -48,9 +48,9 @@ export interface EnsembleMemberOptions {
   effects(): Effects;
   timer(id: string, delayMs: number | null): void;
   newSocket(owner: "election" | "leader"): number;
-  /** Called when a new list of servers takes effect (`reconfigEnabled`). */
-  membershipChanged(list: string): void;
-  readonly listHistory: ListHistory | undefined;
+  /** Called when a new configuration takes effect (`reconfigEnabled`). */
+  membershipChanged(configuration: string): void;
+  readonly configurationHistory: ConfigurationHistory | undefined;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every chart step, for the trace. */
   readonly stepped: ChartSteps;
@@ -81,15 +81,15 @@ export class EnsembleMember {
   #delayedLook = (): void => {};
   /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
   learnsFrom: ServerId | null = null;
-  /** The latest request to hand over the leadership. */
-  lastHandOver: HandOver | null = null;
+  /** The latest request to transfer the leadership. */
+  lastTransfer: LeadershipTransfer | null = null;
   #ticks = 0;
 
   constructor(options: EnsembleMemberOptions) {
     this.#options = options;
     const { config } = options;
     this.membership = new EnsembleMembership(membershipOf(config), (quorum) => this.#reconfiguration.decidedBy(quorum));
-    if (options.listHistory !== undefined) this.membership.remember(options.listHistory);
+    if (options.configurationHistory !== undefined) this.membership.remember(options.configurationHistory);
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
     this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this });
@@ -135,8 +135,8 @@ export class EnsembleMember {
     return this.#peer.uncommitted.length > 0;
   }
 
-  /** The server list in the last change that is logged here and not applied yet, or null. */
-  get uncommittedList(): string | null {
+  /** The configuration in the last change that is logged here and not applied yet, or null. */
+  get uncommittedConfiguration(): string | null {
     const change = this.#peer.uncommitted.findLast(({ entry }) => typeOfEntry(entry) === OpCode.reconfig);
     const body = change === undefined ? null : decodeTxn(change.entry).body;
     return body?.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
@@ -196,31 +196,34 @@ export class EnsembleMember {
     this.observed.tick();
   }
 
-  /** Makes this follower the leader, if this server leads; `lastHandOver` shows the outcome. */
-  handOver(successor: ServerId): void {
-    if (this.lastHandOver?.ended === false) return;
+  /** Makes this follower the leader, if this server leads; `lastTransfer` shows the outcome. */
+  transferLeadership(successor: ServerId): void {
+    if (this.lastTransfer?.ended === false) return;
     const { config, report, environment, timer } = this.#options;
-    this.lastHandOver = new HandOver(successor, {
+    this.lastTransfer = new LeadershipTransfer(successor, {
       self: config.serverId,
       quorum: this.quorum,
       leader: () => this.roles.leader,
       reaches: (id) => this.#electionPort.channels.reaches(id),
-      ready: () => this.peer.send({ type: "HANDED_OVER", successor }),
+      ready: () => this.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor }),
       limitMs: config.tickTimeMs / 4,
-      later: (delayMs) => timer(HAND_OVER, delayMs),
+      later: (delayMs) => timer(TRANSFER_DEADLINE, delayMs),
       nowMs: () => environment.monotonicMs(),
       report,
     });
   }
 
-  /** Begins to hand the leadership over to the most suitable follower. Returns false if this server does not lead, or if there is none. */
+  /**
+   * Begins to transfer the leadership to the most suitable follower. Returns false if this server does not lead, or if
+   * there is none.
+   */
   stepDown(): boolean {
     const { leader } = this.roles;
     const { config, environment } = this.#options;
-    const inStepSinceMs = environment.monotonicMs() - config.tickTimeMs / 4;
-    const successor = leader === null ? null : successorOf(leader, this.quorum, inStepSinceMs);
-    if (successor !== null) this.handOver(successor);
-    return this.lastHandOver?.ended === false;
+    const caughtUpSinceMs = environment.monotonicMs() - config.tickTimeMs / 4;
+    const successor = leader === null ? null : successorOf(leader, this.quorum, caughtUpSinceMs);
+    if (successor !== null) this.transferLeadership(successor);
+    return this.lastTransfer?.ended === false;
   }
 
   fire(timer: string): void {
@@ -230,8 +233,8 @@ export class EnsembleMember {
     else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
     else if (timer === ROLE_CHANGE) this.#reconfiguration.changeRole();
     else if (timer === STEP_DOWN) this.#reconfiguration.stepDown();
-    else if (timer === HAND_OVER)
-      return; // The end of this turn checks the progress of the hand-over.
+    else if (timer === TRANSFER_DEADLINE)
+      return; // The end of this turn checks the progress of the transfer.
     else this.learnerMaster?.timer(timer);
   }
 
@@ -300,7 +303,7 @@ export class EnsembleMember {
 
   /** Sends what the roles have written to other servers in this turn. */
   flush(effects: Effects): void {
-    this.lastHandOver?.progress();
+    this.lastTransfer?.progress();
     this.observed.progress();
     const { leader, learner } = this.roles;
     if (leader !== null) leader.flush(effects);

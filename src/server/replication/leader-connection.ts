@@ -25,8 +25,8 @@ export type HotPacket = "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "RE
 export interface LeaderConnectionOptions {
   readonly self: ServerId;
   event(event: PeerEvent): void;
-  /** The leader's server list, as contained in NEWLEADER. */
-  leadersList(text: string): void;
+  /** The leader's configuration, as contained in NEWLEADER. */
+  leadersConfiguration(text: string): void;
   hot(type: HotPacket, packet: QuorumPacket): void;
   nowMs(): number;
 }
@@ -52,7 +52,7 @@ export class LeaderConnection {
   readonly #options: LeaderConnectionOptions;
   #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
   #lost = false;
-  /** The leader under the list of the last reconfig, as named by the present one. */
+  /** The leader under the configuration of the last reconfig, as named by the present one. */
   designatedLeader: ServerId | null = null;
   /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
   recordsMoves = false;
@@ -137,8 +137,8 @@ export class LeaderConnection {
     const hot = HOT[packet.type];
     if (hot !== undefined) return this.#options.hot(hot, packet);
     if (packet.type === PacketType.INFORMANDACTIVATE) {
-      // The data starts with the id of the leader under the new list. It is ignored, because a normal election elects
-      // that server too.
+      // The data starts with the id of the leader under the new configuration. It is ignored, because a normal election
+      // elects that server too.
       return this.#options.hot("INFORM", { ...packet, data: packet.data?.subarray(8) ?? null });
     }
     switch (packet.type) {
@@ -154,7 +154,7 @@ export class LeaderConnection {
       case PacketType.SNAP:
         return this.#options.event({ type: "SNAP", zxid: packet.zxid });
       case PacketType.NEWLEADER:
-        if (packet.data !== null) this.#options.leadersList(packet.data.toString("utf8"));
+        if (packet.data !== null) this.#options.leadersConfiguration(packet.data.toString("utf8"));
         return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });
       case PacketType.UPTODATE:
         this.recordsMoves = packet.data?.equals(RECORDS_MOVES) === true;

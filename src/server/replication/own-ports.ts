@@ -28,7 +28,7 @@ interface OpenPort {
 export class OwnPorts {
   readonly #options: OwnPortsOptions;
   readonly #open = new Map<OwnPort, OpenPort>();
-  /** This server's line in the latest list that has one. */
+  /** This server's line in the latest configuration that has one. */
   #own: ServerSpec | undefined;
 
   constructor(options: OwnPortsOptions) {
@@ -44,7 +44,7 @@ export class OwnPorts {
     this.#options.effects().push({ type: "unlisten", port });
   }
 
-  /** The server list has changed: moves the ports that have another address in it. */
+  /** The configuration has changed: moves the ports that have another address in it. */
   update(): void {
     for (const [port, { at }] of [...this.#open]) {
       const wanted = this.#wanted(port);
@@ -56,7 +56,7 @@ export class OwnPorts {
 
   /**
    * The port could not be opened. If a reconfig has moved it, its former address is used again: the operator can correct
-   * the list while the server runs. @returns false if the port was not moved
+   * the configuration while the server runs. @returns false if the port was not moved
    */
   failed(port: OwnPort, error: string): boolean {
     const { at, before } = this.#open.get(port) ?? { at: [], before: null };

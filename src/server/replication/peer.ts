@@ -287,7 +287,7 @@ export class Peer {
   #connectToLeader(leader: ServerId): void {
     const { world, chart, roles } = this;
     const link = world.links.connect(leader);
-    // That leader is only in other servers' lists, which do not contain its address.
+    // That leader is only in other servers' configurations, which do not contain its address.
     if (link === null) return chart.send({ type: "LEADER_CONNECT_FAILED" });
     if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = world.nowMs();
     // The time limit counts from the election: a host that does not answer connection attempts must not delay the next

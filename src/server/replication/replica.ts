@@ -65,7 +65,7 @@ export class Replica implements RoleState {
   readonly #tracer: Tracer | null;
   #digestMismatchTold = false;
   /** Called for a txn that changes the members of the ensemble. */
-  reconfigured: (list: string) => void = () => {};
+  reconfigured: (configuration: string) => void = () => {};
 
   constructor(options: ReplicaOptions) {
     this.database = options.database;

@@ -48,9 +48,9 @@ export interface RoleWorld<Parts = unknown> {
   exit(code: number, reason: string): void;
 }
 
-/** The server lists that have decided epochs: see src/server/replication/membership/joint-configuration.ts. */
+/** The configurations that have decided epochs: see src/server/replication/membership/joint-configuration.ts. */
 export interface RoleMembership {
-  /** Version of the present list: zxid of the txn that established it, 0 for a list from a file. */
+  /** Version of the present configuration: zxid of the txn that established it, 0 for a configuration from a file. */
   readonly version: number;
   /**
    * `note`: the second line of `currentEpoch`. @returns why this server must not continue with this directory, or null
@@ -58,7 +58,7 @@ export interface RoleMembership {
   recovered(note: string | null): string | null;
   /** The new note for `currentEpoch`, when this server leads or has its leader's whole history. */
   noteFor(role: "leader" | "learner"): string | null;
-  /** Called at NEWLEADER, whose text contains the list that decides its epoch. */
+  /** Called at NEWLEADER, whose text contains the configuration that decides its epoch. */
   follows(newLeaderText: string): void;
   established(epoch: Epoch): void;
   roleEnded(): void;
@@ -66,8 +66,8 @@ export interface RoleMembership {
   readonly refusalToJoin: string | null;
 }
 
-/** For ensembles whose list never changes and is the same on all servers. */
-export const SAME_LIST: RoleMembership = {
+/** For ensembles whose configuration never changes and is the same on all servers. */
+export const FIXED_MEMBERSHIP: RoleMembership = {
   version: 0,
   recovered: () => null,
   noteFor: () => null,

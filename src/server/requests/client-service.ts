@@ -139,7 +139,7 @@ export class ClientService {
     if (maxCnxns > 0 && connections.all.size > maxCnxns) this.#reject(connection, `more than ${maxCnxns} (maxCnxns)`);
     else if (maxClientCnxns > 0 && others >= maxClientCnxns)
       this.#reject(connection, `more than ${maxClientCnxns} from ${remote.host} (maxClientCnxns)`);
-    connections.handOver(effects);
+    connections.takeEffects(effects);
   }
 
   /** `chunk` is valid only during this call. */
@@ -160,7 +160,7 @@ export class ClientService {
       this.#requests.scheduler.read(connection);
     }
     connection.decoder.keep();
-    this.#connections.handOver(effects);
+    this.#connections.takeEffects(effects);
   }
 
   /** Called in answer to `socket.drain`: everything written before it has been sent. */
@@ -180,7 +180,7 @@ export class ClientService {
     if (!isClosed[connection.state]) this.#connections.step(connection, "LOST");
     connection.discard();
     this.#connections.remove(connection);
-    this.#connections.handOver(effects);
+    this.#connections.takeEffects(effects);
   }
 
   /**
@@ -204,7 +204,7 @@ export class ClientService {
     if (this.memory.traffic >= BYTES_BETWEEN_LOOKS) this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
     this.#locals?.expire(nowMs);
-    this.#connections.handOver(effects);
+    this.#connections.takeEffects(effects);
   }
 
   // ---- the ensemble
@@ -252,7 +252,7 @@ export class ClientService {
   }
 
   /** The role will end as soon as all requests are `answered`: until the next one, new writes and new clients wait. */
-  holdRequests(): void {
+  pauseRequests(): void {
     this.#openings.suspend(this.#options.environment.monotonicMs() + NEWCOMERS_WAIT_MS);
     this.#requests.suspend();
   }
@@ -288,7 +288,7 @@ export class ClientService {
    */
   disconnectAnswered(effects: Effects): boolean {
     this.#connections.endAnswered();
-    this.#connections.handOver(effects);
+    this.#connections.takeEffects(effects);
     return this.#connections.all.size === 0;
   }
 
@@ -298,7 +298,7 @@ export class ClientService {
     this.#connections.flush(effects, this.#holds);
     this.#upstream = null;
     this.#dropAll();
-    this.#connections.handOver(effects);
+    this.#connections.takeEffects(effects);
   }
 
   /** Called after `Database.apply`, in zxid order. `result` is used only during the call. */

@@ -277,7 +277,7 @@ describe("containers and TTL nodes", () => {
   });
 });
 
-test("the server list is in /zookeeper/config, which is not part of the digest", () => {
+test("the configuration is in /zookeeper/config, which is not part of the digest", () => {
   const { database, tree } = fresh();
   database.setConfigText("server.1=a:1:2\nversion=0", 0x2a as Zxid, 77);
   const node = tree.get("/zookeeper/config")!;

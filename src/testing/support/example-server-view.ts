@@ -172,7 +172,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     clientAddress: () => ({ host: config.clientPortAddress, port: config.clientPort! }),
     unreachable: () => [],
     leaderId: () => (config.standalone ? null : (1 as ServerId)),
-    handOver: () => null,
+    leadershipTransfer: () => null,
     traceMask: () => traceMask,
   };
   return {

@@ -10,7 +10,7 @@ import { PacketLink } from "../../server/replication/packet-link.ts";
 import { ROLE_PARTS, type RoleParts } from "../../server/replication/peer.ts";
 import type { PeerChart } from "../../server/replication/peer-chart.ts";
 import { Replica } from "../../server/replication/replica.ts";
-import { type RoleWorld, SAME_LIST } from "../../server/replication/role-world.ts";
+import { FIXED_MEMBERSHIP, type RoleWorld } from "../../server/replication/role-world.ts";
 import { Database } from "../../server/tree/database.ts";
 
 const nothing = (): void => {};
@@ -33,7 +33,7 @@ export class TestRoleWorld {
       servesObservers: false,
       quorum: { voters: [1, 2, 3] as ServerId[] },
       configText: "",
-      membership: SAME_LIST,
+      membership: FIXED_MEMBERSHIP,
       limits: {
         tickTimeMs: 2000,
         initLimitMs: 20_000,

@@ -36,15 +36,15 @@ const LOST = [
 ] as const;
 const leader = source(3, "leader", 2000, [...LOST, [5040, "NEWLEADER_ACKED", "leading.broadcast"]]);
 
-test("if a leader handed over, it is named as the cause, whatever the servers' clocks say", () => {
-  const former = source(1, "follower", 1000, [[5005, "HANDED_OVER", "settling"]]);
+test("if a leader transferred the leadership, it is named as the cause, whatever the servers' clocks say", () => {
+  const former = source(1, "follower", 1000, [[5005, "LEADERSHIP_TRANSFERRED", "settling"]]);
   const other = source(2, "follower", 0, LOST);
   for (const sources of [
     [former, other, leader],
     [leader, other, former],
   ])
     expect(headlineOf(sources)).toBe(
-      "Server 3 has led since 5040. The last election took place because server 1 began to look for a leader at 5005: it handed the leadership over, as an operator had ordered or because it was stopped.",
+      "Server 3 has led since 5040. The last election took place because server 1 began to look for a leader at 5005: it transferred the leadership, as an operator had ordered or because it was stopped.",
     );
 });
 

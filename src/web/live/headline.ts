@@ -9,7 +9,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   QUORUM_LOST: "it led and no quorum of followers answered any more",
   LEADER_CONNECT_FAILED: "it could not connect to the leader that was elected",
   COUNTER_EXHAUSTED: "the epoch had used up its transaction numbers",
-  HANDED_OVER: "it handed the leadership over, as an operator had ordered or because it was stopped",
+  LEADERSHIP_TRANSFERRED: "it transferred the leadership, as an operator had ordered or because it was stopped",
   LISTEN_FAILED: "it was elected and could not listen on its quorum port",
   initLimit: "synchronization took longer than initLimit",
   RECOVERED: "it had just started",

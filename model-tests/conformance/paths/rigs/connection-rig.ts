@@ -70,18 +70,18 @@ export class ConnectionRig extends RecordingRig {
 
   /** Exceeding the limit for unsent output is noticed in the same step, and so is the end of this condition. */
   override mayFollow({ type }: EventObject): boolean {
-    return ["HELD_BACK", "FLUSHED", "LET_GO", "IDENTITY_REQUIRED"].includes(type);
+    return ["PAUSED", "FLUSHED", "RESUMED", "IDENTITY_REQUIRED"].includes(type);
   }
 
   cause(event: EventObject, chart: Reference): string | null {
     if (chart.state === "draining" && (event.type === "SILENT" || event.type === "ROLE_ENDED")) {
       return "its last words are handed over first, and it is closed";
     }
-    if (chart.state === "established.heldBack" && event.type === "BAD_BYTES") {
-      return "nothing is read from a client that is held back";
+    if (chart.state === "established.paused" && event.type === "BAD_BYTES") {
+      return "nothing is read from a paused connection";
     }
     if (event.type === "LOGIN_REFUSED") {
-      if (chart.state === "established.heldBack") return "nothing is read from a client that is held back";
+      if (chart.state === "established.paused") return "nothing is read from a paused connection";
       if (chart.state === "established.identifying") this.#refused = op.getData("/nothing");
       else this.#refused = op.auth("unheard-of", "");
     }
@@ -138,10 +138,10 @@ export class ConnectionRig extends RecordingRig {
       case "LOGIN_REFUSED":
         client.send(request(4, ...this.#refused));
         return null;
-      case "HELD_BACK":
+      case "PAUSED":
         for (let i = 0; i < 6 && this.steps.length === 0; i++) client.send(request(2, ...op.getData("/big")));
         return null;
-      case "LET_GO":
+      case "RESUMED":
         this.#turn();
         client.drain();
         this.#turn();

@@ -30,9 +30,9 @@ export interface ElectionVariant extends Electorate {
 /** Number of rounds that this server starts, and the round of other servers. */
 const ROUNDS = 2;
 const LATER_ROUND = 7;
-/** A server that is only in the longer list. */
+/** A server that is only in the larger configuration. */
 const JOINED = 8;
-/** A server that is in no list. */
+/** A server that is in no configuration. */
 const NOBODY = 9;
 
 export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
@@ -44,7 +44,7 @@ export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachin
       ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
     const told = (from: number, state: PeerState, cast: Vote) =>
       ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
-    // Events from servers that were restarted with a list of one more server.
+    // Events from servers that were restarted with a configuration of one more server.
     const longer = (event: EventObject) => ({ ...event, quorum: { voters: [...voters, JOINED] } }) as EventObject;
     const observer = observers.find((id) => id !== self);
     return listedIn(snapshot).flatMap((type): EventObject[] => {
@@ -154,7 +154,7 @@ export class ElectionRig extends RecordingRig {
     }
     switch (event.type) {
       case "MEMBERSHIP_CHANGED":
-        return "all servers have one list here";
+        return "all servers have one configuration here";
       case "LOOK":
         this.#voice.role.look(event.zxid, event.currentEpoch);
         return null;

@@ -69,8 +69,8 @@ export class LeaderSide {
         return this.#loseQuorum(aside);
       case "COUNTER_EXHAUSTED":
         return this.#exhaust(context);
-      case "HANDED_OVER":
-        return this.#handOver();
+      case "LEADERSHIP_TRANSFERRED":
+        return this.#transferLeadership();
       case "ACK":
         return this.#ack(context);
       case "REQUEST":
@@ -199,7 +199,7 @@ export class LeaderSide {
     return this.#request();
   }
 
-  #handOver(): string | null {
+  #transferLeadership(): string | null {
     const { server } = this.#world;
     const broadcast = server.member.primary?.broadcast;
     const successor = this.#streaming();
@@ -207,7 +207,7 @@ export class LeaderSide {
     const { lastProposed } = broadcast;
     broadcast.resume({ ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed }, []);
     this.#proposed = [];
-    this.#world.input({ type: "HAND_OVER_ORDERED", successor: successor.sid as ServerId });
+    this.#world.input({ type: "TRANSFER_ORDERED", successor: successor.sid as ServerId });
     this.#world.data(successor.socket, packet(PacketType.ACK, lastProposed + 1));
     return null;
   }

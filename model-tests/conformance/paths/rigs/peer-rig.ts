@@ -70,7 +70,7 @@ export class PeerRig extends RecordingRig {
   }
 
   override payloadIsOpen(type: string): boolean {
-    return ["RECOVERED", "STORAGE_FAILED", "SETTLED", "LOG_APPENDED", "HANDED_OVER"].includes(type);
+    return ["RECOVERED", "STORAGE_FAILED", "SETTLED", "LOG_APPENDED", "LEADERSHIP_TRANSFERRED"].includes(type);
   }
 
   mood(): string {
@@ -136,7 +136,7 @@ export class PeerRig extends RecordingRig {
       case "LEARNER_LEFT":
       case "QUORUM_LOST":
       case "COUNTER_EXHAUSTED":
-      case "HANDED_OVER":
+      case "LEADERSHIP_TRANSFERRED":
       case "ACK":
       case "REQUEST":
       case "LEARNER_PING":

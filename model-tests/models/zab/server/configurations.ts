@@ -1,6 +1,6 @@
 /**
- * Changes of the server list as txns of the model: the value of such a txn contains the new list. All servers in it
- * have a vote.
+ * Changes of the configuration as txns of the model: the value of such a txn contains the new configuration. All
+ * servers in it have a vote.
  */
 
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
@@ -19,19 +19,19 @@ export const isChange = ([, value]: Txn): boolean => value >= CHANGE;
 export const votersOfChange = ([, value]: Txn): readonly ServerId[] =>
   [1, 2, 3, 4, 5, 6, 7].filter((id) => (value & (1 << (id - 1))) !== 0) as ServerId[];
 
-/** The list with the addresses that production's code expects. */
-export function listOf(voters: readonly ServerId[], version: number): Membership {
+/** The configuration with the addresses that production's code expects. */
+export function configurationOf(voters: readonly ServerId[], version: number): Membership {
   const servers = voters.map((id) => {
     return { id, host: `s${id}`, quorumPort: 1, electionPort: 2, kind: "participant", client: null } as const;
   });
   return { version, servers, groups: new Map(), weights: new Map() };
 }
 
-/** Text of the list in /zookeeper/config after this change. */
-export const textOfChange = (txn: Txn): string => membershipText(listOf(votersOfChange(txn), txn[0]));
+/** Text of the configuration in /zookeeper/config after this change. */
+export const textOfChange = (txn: Txn): string => membershipText(configurationOf(votersOfChange(txn), txn[0]));
 
 export const lastChange = (history: History): Txn | undefined => history.findLast(isChange);
 
-/** The lists that a history contains, oldest first. */
+/** The configurations that a history contains, oldest first. */
 export const quorumsIn = (history: History): { readonly txn: Txn; readonly quorum: QuorumConfig }[] =>
   history.filter(isChange).map((txn) => ({ txn, quorum: { voters: votersOfChange(txn) } }));

@@ -20,7 +20,7 @@ import type { LearnerHandler } from "../../../../src/server/replication/leader/l
 import type { Leadership, Primary } from "../../../../src/server/replication/leader/primary.ts";
 import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import { DecidingLists } from "../../../../src/server/replication/membership/joint-configuration.ts";
+import { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
 import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
@@ -462,7 +462,7 @@ export const PRODUCTION = {
   ...ROLE_PARTS,
   CommittedLog,
   Peer,
-  DecidingLists,
+  JointConfiguration,
   EnsembleMembership,
   LiveReconfiguration,
   Members: SameMembers as MembersOf,

@@ -9,14 +9,14 @@ import type {
   EnsembleMembership,
   MembershipState,
 } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import type { DecidingLists } from "../../../../src/server/replication/membership/joint-configuration.ts";
+import type { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import type {
   LiveReconfiguration,
   LiveReconfigurationOptions,
 } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
-import { type RoleMembership, SAME_LIST } from "../../../../src/server/replication/role-world.ts";
-import { isChange, lastChange, listOf, textOfChange, votersOfChange } from "./configurations.ts";
+import { FIXED_MEMBERSHIP, type RoleMembership } from "../../../../src/server/replication/role-world.ts";
+import { configurationOf, isChange, lastChange, textOfChange, votersOfChange } from "./configurations.ts";
 import type { ModelLog } from "./model-log.ts";
 import type { ModelState } from "./model-state.ts";
 import { txnsOf } from "./values.ts";
@@ -34,7 +34,7 @@ interface MemberView {
 interface MembersSetting {
   readonly quorum: QuorumConfig;
   readonly parts: {
-    readonly DecidingLists: typeof DecidingLists;
+    readonly JointConfiguration: typeof JointConfiguration;
     readonly EnsembleMembership: typeof EnsembleMembership;
     readonly LiveReconfiguration: typeof LiveReconfiguration;
   };
@@ -45,10 +45,10 @@ export interface Members {
   readonly state: MembershipState | null;
   readonly kind: LearnerKind;
   readonly quorum: QuorumConfig;
-  /** Text of the list for NEWLEADER. */
+  /** Text of the configuration for NEWLEADER. */
   readonly text: string;
   readonly forRoles: RoleMembership;
-  /** Whether this server leads although its list lacks it. */
+  /** Whether this server leads although its configuration lacks it. */
   readonly leadsOthers: boolean;
   treeReplaced(): void;
   /** A change was applied to the tree. */
@@ -60,13 +60,13 @@ export interface Members {
   turnEnded(): void;
 }
 
-/** An ensemble whose list is the same on all servers and never changes. */
+/** An ensemble whose configuration is the same on all servers and never changes. */
 export class SameMembers implements Members {
   readonly state = null;
   readonly kind = "participant";
   readonly quorum: QuorumConfig;
   readonly text = "";
-  readonly forRoles = SAME_LIST;
+  readonly forRoles = FIXED_MEMBERSHIP;
   readonly leadsOthers = false;
   readonly treeReplaced = nothing;
   readonly changed = nothing;
@@ -82,28 +82,28 @@ export class SameMembers implements Members {
   }
 }
 
-/** Production's lists and their changes. Every server's zoo.cfg names all servers of the model. */
+/** Production's configurations and their changes. Every server's zoo.cfg names all servers of the model. */
 export class ChangingMembers implements Members {
   readonly #member: MemberView;
-  readonly #lists: EnsembleMembership;
+  readonly #configurations: EnsembleMembership;
   readonly #live: LiveReconfiguration;
   readonly #replica: LiveReconfigurationOptions["replica"];
   #isDue = false;
 
   constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembershipState | null) {
     this.#member = member;
-    this.#lists = new parts.EnsembleMembership(
-      listOf(quorum.voters, 0),
+    this.#configurations = new parts.EnsembleMembership(
+      configurationOf(quorum.voters, 0),
       (decides) => this.#live.decidedBy(decides),
-      new parts.DecidingLists(),
+      new parts.JointConfiguration(),
     );
-    if (state !== null) this.#lists.resume(state);
+    if (state !== null) this.#configurations.resume(state);
     const database = {
       get configText() {
         const change = lastChange(member.tree.tree);
         return change === undefined ? null : textOfChange(change);
       },
-      // Every list that serves comes from a txn, so there is nothing to add to the tree.
+      // Every configuration that serves comes from a txn, so there is nothing to add to the tree.
       setConfigText: nothing,
     };
     this.#replica = { database, reconfigured: nothing };
@@ -122,7 +122,7 @@ export class ChangingMembers implements Members {
       replica: this.#replica,
       environment: { wallMs: () => 0 },
       report: nothing,
-      membership: this.#lists,
+      membership: this.#configurations,
       membershipChanged: nothing,
       member: {
         get peer() {
@@ -134,7 +134,7 @@ export class ChangingMembers implements Members {
         get appliesUncommitted() {
           return member.peer.uncommitted.length > 0;
         },
-        get uncommittedList() {
+        get uncommittedConfiguration() {
           const change = lastChange(txnsOf(member.peer.uncommitted));
           return change === undefined ? null : textOfChange(change);
         },
@@ -148,7 +148,7 @@ export class ChangingMembers implements Members {
   }
 
   get state(): MembershipState {
-    return this.#lists.state;
+    return this.#configurations.state;
   }
 
   get kind(): LearnerKind {
@@ -156,11 +156,11 @@ export class ChangingMembers implements Members {
   }
 
   get quorum(): QuorumConfig {
-    return this.#lists.quorum;
+    return this.#configurations.quorum;
   }
 
   get text(): string {
-    return this.#lists.newLeaderText;
+    return this.#configurations.newLeaderText;
   }
 
   get forRoles(): RoleMembership {
@@ -184,12 +184,12 @@ export class ChangingMembers implements Members {
     if (this.#live.isRemoved) return false;
     if (!isChange(txn)) return true;
     const { reconfigure, reconfigProposed } = this.#live.forPrimary;
-    const newMembers = membershipText(listOf(votersOfChange(txn), 0));
+    const newMembers = membershipText(configurationOf(votersOfChange(txn), 0));
     const ask = { joiningServers: null, leavingServers: null, newMembers, curConfigId: -1 };
-    const list = reconfigure(ask, txn[0] as Zxid, true);
-    if (typeof list !== "string") return false;
-    assert(list === textOfChange(txn), "The txn contains the list that production proposes.");
-    reconfigProposed(list);
+    const configuration = reconfigure(ask, txn[0] as Zxid, true);
+    if (typeof configuration !== "string") return false;
+    assert(configuration === textOfChange(txn), "The txn contains the configuration that production proposes.");
+    reconfigProposed(configuration);
     return true;
   }
 

@@ -131,7 +131,7 @@ function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
     case PacketType.LEADERINFO:
       return { type: "LEADERINFO", epoch: epochOf(zxid) };
     case PacketType.NEWLEADER:
-      return { type: "NEWLEADER", epoch: epochOf(zxid), list: String(data ?? "") };
+      return { type: "NEWLEADER", epoch: epochOf(zxid), configuration: String(data ?? "") };
     case PacketType.UPTODATE:
       return { type: "UPTODATE" };
     default:

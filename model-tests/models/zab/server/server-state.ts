@@ -47,7 +47,7 @@ export interface ServerState extends TreeState, LogState {
   readonly uncommitted: History;
   readonly leader: LeaderState | null;
   readonly learner: LearnerState | null;
-  /** The server lists that it knows; null if they never change. */
+  /** The configurations that it knows; null if they never change. */
   readonly members: MembershipState | null;
   /** The server has stopped because of a violation. */
   readonly stopped: boolean;

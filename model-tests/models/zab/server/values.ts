@@ -14,8 +14,8 @@ import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 /** From a leader to a learner. SNAPSHOT is the stream that follows SNAP. */
 export type DownPacket =
   | { readonly type: "LEADERINFO"; readonly epoch: Epoch }
-  /** `list`: text of the leader's server list; "" if it never changes. */
-  | { readonly type: "NEWLEADER"; readonly epoch: Epoch; readonly list: string }
+  /** `configuration`: text of the leader's configuration; "" if it never changes. */
+  | { readonly type: "NEWLEADER"; readonly epoch: Epoch; readonly configuration: string }
   | { readonly type: "DIFF" | "TRUNC" | "SNAP" | "COMMIT"; readonly zxid: Zxid }
   | { readonly type: "SNAPSHOT"; readonly tree: History }
   | { readonly type: "PROPOSAL"; readonly txn: Txn }
@@ -85,7 +85,7 @@ export function fromLeader(sent: Exclude<DownPacket, { type: "SNAPSHOT" }>): Quo
     case "LEADERINFO":
       return packet(PacketType.LEADERINFO, makeZxid(sent.epoch, 0));
     case "NEWLEADER":
-      return packet(PacketType.NEWLEADER, makeZxid(sent.epoch, 0), Buffer.from(sent.list));
+      return packet(PacketType.NEWLEADER, makeZxid(sent.epoch, 0), Buffer.from(sent.configuration));
     case "PROPOSAL":
       return packet(PacketType.PROPOSAL, sent.txn[0], entryOf(sent.txn));
     case "UPTODATE":

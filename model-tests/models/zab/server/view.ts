@@ -32,12 +32,12 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
       path === "following.synchronization.awaitingUpToDate" ||
       path === "following.broadcast" ||
       path === "leading.broadcast",
-    listVersion: state.members === null ? 0 : versionIn(state.members.text),
+    configurationVersion: state.members === null ? 0 : versionIn(state.members.text),
     reported: tells && !state.stopped ? { epoch: context.currentEpoch, zxid: standing(context) } : null,
   };
 }
 
-const versionIn = (list: string): number => parseMembership(list)?.version ?? 0;
+const versionIn = (configuration: string): number => parseMembership(configuration)?.version ?? 0;
 
 function phaseOf(path: string): Phase {
   const [role, phase] = path.split(".");

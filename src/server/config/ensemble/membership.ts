@@ -1,6 +1,6 @@
 /**
  * The members of an ensemble as a value: servers with their roles and addresses, groups and weights, and a version that
- * tells which of two lists is newer. Its text form is that of /zookeeper/config, notifications and NEWLEADER
+ * tells which of two configurations is newer. Its text form is that of /zookeeper/config, notifications and NEWLEADER
  * (QuorumVerifier.toString).
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
@@ -14,7 +14,7 @@ import {
 } from "./server-address.ts";
 
 export interface Membership {
-  /** Zxid of the txn that established this list; 0 for a list from a file. */
+  /** Zxid of the txn that established this configuration; 0 for a configuration from a file. */
   readonly version: number;
   /** Sorted by id. */
   readonly servers: readonly ServerSpec[];
@@ -29,7 +29,7 @@ export function membershipText({ servers, groups, weights, version }: Membership
 }
 
 /** Enough for 255 servers. Parsing the 512 KB that fit into a message would delay clients. */
-export const MAX_LIST_CHARACTERS = 65_536;
+export const MAX_CONFIGURATION_CHARACTERS = 65_536;
 
 /** The inverse of `membershipText`, for text from other servers; null if a line is invalid or there is no voter. */
 export function parseMembership(text: string): Membership | null {
@@ -59,11 +59,11 @@ export function parseMembership(text: string): Membership | null {
       if (!/^[0-9a-f]{1,16}$/i.test(value) || !Number.isSafeInteger(version)) return null;
     }
   }
-  const list = [...servers.values()].sort((a, b) => a.id - b.id);
-  return list.some(({ kind }) => kind === "participant") ? { version, servers: list, groups, weights } : null;
+  const sorted = [...servers.values()].sort((a, b) => a.id - b.id);
+  return sorted.some(({ kind }) => kind === "participant") ? { version, servers: sorted, groups, weights } : null;
 }
 
-/** The quorum rule of a list. */
+/** The quorum rule of a configuration. */
 export function quorumOf({ servers, groups, weights }: Omit<Membership, "version">): QuorumConfig {
   const voters = servers.filter((server) => server.kind === "participant").map((server) => server.id);
   if (groups.size === 0) return { voters };
@@ -73,8 +73,8 @@ export function quorumOf({ servers, groups, weights }: Omit<Membership, "version
 }
 
 /**
- * The differences between two lists, one clause each: "it has server.4". Client addresses are not compared, since a
- * server may have its own in zoo.cfg; nor is a host that stands for all addresses.
+ * The differences between two configurations, one clause each: "it has server.4". Client addresses are not compared,
+ * since a server may have its own in zoo.cfg; nor is a host that stands for all addresses.
  */
 export function differences(theirs: Membership, ours: Membership): string[] {
   const found: string[] = [];

@@ -1,10 +1,11 @@
 /**
- * Applies a client's reconfig request to the present list (PrepRequestProcessor, QuorumPeerConfig.parseDynamicConfig).
- * The leader checks separately whether servers can start with the new list, and whether a quorum of it is up to date.
+ * Applies a client's reconfig request to the present configuration (PrepRequestProcessor,
+ * QuorumPeerConfig.parseDynamicConfig). The leader checks separately whether servers can start with the new
+ * configuration, and whether a quorum of it is up to date.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { MAX_LIST_CHARACTERS, type Membership, parseMembership } from "./membership.ts";
+import { MAX_CONFIGURATION_CHARACTERS, type Membership, parseMembership } from "./membership.ts";
 import { endpointsOf, parseServerSpec, type ServerSpec, wildcardAsNull } from "./server-address.ts";
 
 /** The request's record. A null text was not given, which differs from an empty one. */
@@ -12,7 +13,7 @@ export interface ReconfigAsk {
   readonly joiningServers: string | null;
   readonly leavingServers: string | null;
   readonly newMembers: string | null;
-  /** Version of the list that the change is based on; -1: any. */
+  /** Version of the configuration that the change is based on; -1: any. */
   readonly curConfigId: number;
 }
 
@@ -24,7 +25,7 @@ export interface Refusal {
 
 const badArguments = (reason: string): Refusal => ({ err: ErrorCode.BADARGUMENTS, reason });
 
-/** @returns the resulting list, which still has the version of the present one */
+/** @returns the resulting configuration, which still has the version of the present one */
 export function reconfigured(
   current: Membership,
   ask: ReconfigAsk,
@@ -32,9 +33,9 @@ export function reconfigured(
 ): Membership | Refusal {
   if (ask.curConfigId !== -1 && ask.curConfigId !== current.version)
     return { err: ErrorCode.BADVERSION, reason: `the present version is ${current.version.toString(16)}` };
-  if ([ask.newMembers, ask.joiningServers, ask.leavingServers].join("").length > MAX_LIST_CHARACTERS)
-    return badArguments(`it has more than ${MAX_LIST_CHARACTERS} characters`);
-  const next = ask.newMembers === null ? incremental(current, ask) : wholeList(ask.newMembers);
+  if ([ask.newMembers, ask.joiningServers, ask.leavingServers].join("").length > MAX_CONFIGURATION_CHARACTERS)
+    return badArguments(`it has more than ${MAX_CONFIGURATION_CHARACTERS} characters`);
+  const next = ask.newMembers === null ? incremental(current, ask) : wholeConfiguration(ask.newMembers);
   if ("err" in next) return next;
   const voters = next.servers.filter((server) => server.kind === "participant").length;
   if (voters === 0) return badArguments("no voter would be left");
@@ -43,16 +44,18 @@ export function reconfigured(
   return { ...next, version: current.version };
 }
 
-type List = Omit<Membership, "version">;
+type Members = Omit<Membership, "version">;
 
-function wholeList(text: string): List | Refusal {
-  return parseMembership(text.replaceAll(",", "\n")) ?? badArguments("the list has no voter, or a line is invalid");
+function wholeConfiguration(text: string): Members | Refusal {
+  return (
+    parseMembership(text.replaceAll(",", "\n")) ?? badArguments("the configuration has no voter, or a line is invalid")
+  );
 }
 
-function incremental(current: Membership, { joiningServers, leavingServers }: ReconfigAsk): List | Refusal {
+function incremental(current: Membership, { joiningServers, leavingServers }: ReconfigAsk): Members | Refusal {
   // A request cannot specify the group of a joining server.
   if (current.groups.size > 0)
-    return badArguments("the servers are in groups, so only a whole list can replace theirs");
+    return badArguments("the servers are in groups, so only a whole configuration can replace theirs");
   const servers = new Map(current.servers.map((server) => [server.id, server]));
   for (const id of partsOf(leavingServers)) {
     if (!/^\d+$/.test(id)) return { err: ErrorCode.MARSHALLINGERROR, reason: `${id} is not the number of a server` };

@@ -129,7 +129,7 @@ test("a channel that the other side closes at once is not opened endlessly", () 
   expect(opened()).toBe(4);
 });
 
-test("invalid messages and long server lists count towards a peer's limit", () => {
+test("invalid messages and long configurations count towards a peer's limit", () => {
   const writer = new JuteWriter();
   writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "x".repeat(60_000) });
   for (const [message, allowed] of [

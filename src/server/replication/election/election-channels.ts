@@ -28,8 +28,8 @@ export interface ElectionChannelsOptions {
   /** null if the server's address is unknown. */
   addressOf(id: ServerId): ElectionAddress | null;
   /**
-   * Called for a server that is in no list and may join a running ensemble. @returns whether one of the addresses can
-   * be used
+   * Called for a server that is in no configuration and may join a running ensemble. @returns whether one of the
+   * addresses can be used
    */
   introduced(id: ServerId, addresses: readonly string[]): boolean;
   readonly report: Reporter;
@@ -80,7 +80,7 @@ type Side =
  * answered, even if the peer does not read the answers.
  */
 const MESSAGES_PER_SECOND = 1000;
-/** A long server list counts as several messages, because it has to be parsed. */
+/** A long configuration counts as several messages, because it has to be parsed. */
 const LIST_CHARACTERS_PER_MESSAGE = 512;
 
 /**
@@ -279,7 +279,7 @@ export class ElectionChannels {
     if (sid === this.#self) return "it claims to be this server";
     if (sid < 0 || sid > MAX_SERVER_ID) return `server numbers go from 0 to ${MAX_SERVER_ID}`;
     if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) return null;
-    return "it is not in the server list and did not send its address";
+    return "it is not in the configuration and did not send its address";
   }
 
   #establish(peer: ServerId, socket: number): void {

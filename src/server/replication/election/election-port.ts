@@ -11,7 +11,7 @@ import type { MessageLog } from "../../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
-import { PeerLists } from "../membership/peer-configurations.ts";
+import { PeerConfigurations } from "../membership/peer-configurations.ts";
 import { implausibleVote } from "../plausibility-checks.ts";
 import type { RoleNotifications } from "../role-world.ts";
 import { ElectionChannels } from "./election-channels.ts";
@@ -39,11 +39,11 @@ export function connectTimeoutMs(config: ServerConfig, others: number): number {
 export class ElectionPort implements RoleNotifications {
   readonly channels: ElectionChannels;
   readonly #options: ElectionPortOptions;
-  readonly #lists: PeerLists;
+  readonly #configurations: PeerConfigurations;
 
   constructor(options: ElectionPortOptions) {
     this.#options = options;
-    this.#lists = new PeerLists(options.membership, options.report);
+    this.#configurations = new PeerConfigurations(options.membership, options.report);
     this.channels = this.#openChannels();
   }
 
@@ -87,7 +87,7 @@ export class ElectionPort implements RoleNotifications {
     const implausible = implausibleVote(vote);
     if (implausible !== null) return implausible;
     this.#options.messages.record(false, from, notificationText(state, vote.leader), vote.zxid);
-    this.#options.role().heard(from, vote, state, this.#lists.heard(from, config));
+    this.#options.role().heard(from, vote, state, this.#configurations.heard(from, config));
     return null;
   }
 }

@@ -32,7 +32,7 @@ export class ElectionRole implements RoleElection {
     this.chart.send({ type: "EPOCH_ESTABLISHED", epoch });
   }
 
-  /** `quorum`: the quorum rule of the sender's list; null if it is the same as ours. */
+  /** `quorum`: the quorum rule of the sender's configuration; null if it is the same as ours. */
   heard(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
     this.chart.send({ type: "NOTIFICATION", from, vote, state, ...(quorum === null ? {} : { quorum }) });
   }

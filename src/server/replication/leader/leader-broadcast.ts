@@ -208,7 +208,7 @@ export class LeaderBroadcast {
     return rest;
   }
 
-  /** Sends a COMMIT or INFORM that names the leader under the new list. */
+  /** Sends a COMMIT or INFORM that names the leader under the new configuration. */
   #activate(link: ForwardingLink, { zxid, entry }: Proposal): void {
     const leader = Buffer.alloc(8);
     leader.writeBigInt64BE(BigInt(this.#successor(zxid)));
@@ -244,7 +244,7 @@ export class LeaderBroadcast {
       }
       this.#options.deliver(proposal);
     }
-    // The following txns only need a quorum of the new list, which may have acknowledged them already.
+    // The following txns only need a quorum of the new configuration, which may have acknowledged them already.
     if (activated) this.commitUpTo(commitPoint(this.quorum, (id) => this.#ackedUpTo.get(id)));
     if (this.#oldest > 1024 && this.#oldest * 2 > this.#outstanding.length) {
       this.#outstanding = this.#outstanding.slice(this.#oldest);

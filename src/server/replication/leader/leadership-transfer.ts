@@ -1,5 +1,5 @@
 /**
- * Hands the leadership over to a follower. New requests wait until everything that was proposed is committed. Then the
+ * Transfers the leadership to a follower. New requests wait until everything that was proposed is committed. Then the
  * leader sends one more txn, which changes nothing, to the successor alone, and steps down as soon as that is
  * acknowledged. The successor has the longest history now, so it wins the election by the ordinary rules, whatever its
  * id is, and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a leader that failed after one
@@ -15,7 +15,7 @@ import type { Proposal } from "./leader-broadcast.ts";
 import type { LeaderRole } from "./leader-role.ts";
 import type { LearnerHandler } from "./learner-handler.ts";
 
-export interface HandOverOptions {
+export interface LeadershipTransferOptions {
   readonly self: ServerId;
   readonly quorum: QuorumConfig;
   /** The present role; null if this server does not lead. */
@@ -33,47 +33,47 @@ export interface HandOverOptions {
 }
 
 /** Id of the timer that `later` sets. */
-export const HAND_OVER = "handOver";
+export const TRANSFER_DEADLINE = "transferDeadline";
 
 /**
  * The follower that should lead after this server has stopped. Null if none has acknowledged the proposals of the time before
- * `inStepSinceMs` (monotonic), or if the others are no quorum without this server.
+ * `caughtUpSinceMs` (monotonic), or if the others are no quorum without this server.
  *
  * Of several, it is the one that connected last: if all servers are restarted in turn, that one has probably had its turn.
  */
-export function successorOf(leader: LeaderRole, quorum: QuorumConfig, inStepSinceMs: number): ServerId | null {
+export function successorOf(leader: LeaderRole, quorum: QuorumConfig, caughtUpSinceMs: number): ServerId | null {
   const followers = (leader.view()?.synced ?? []).filter(
     ({ id, kind }) => kind === "participant" && isVoter(quorum, id),
   );
   if (!isQuorum(quorum, (id) => followers.some((follower) => follower.id === id))) return null;
   let successor: (typeof followers)[number] | null = null;
   for (const follower of followers) {
-    if (!canLead(quorum, follower.id) || (follower.unackedSinceMs ?? inStepSinceMs) < inStepSinceMs) continue;
+    if (!canLead(quorum, follower.id) || (follower.unackedSinceMs ?? caughtUpSinceMs) < caughtUpSinceMs) continue;
     if (successor === null || follower.connectedAtMs > successor.connectedAtMs) successor = follower;
   }
   return successor?.id ?? null;
 }
 
-export class HandOver {
+export class LeadershipTransfer {
   readonly successor: ServerId;
   /** Why this server continues to lead, as a clause; null before the end, and if the successor is ready. */
   refusal: string | null = null;
-  /** Whether the hand-over has ended, with or without success. */
+  /** Whether the transfer has ended, with or without success. */
   ended = false;
-  readonly #options: HandOverOptions;
+  readonly #options: LeadershipTransferOptions;
   readonly #leader: LeaderRole | null;
   readonly #untilMs: number;
   /** The txn that only the successor has, and the connection by which it was sent. */
   #last: { readonly proposal: Proposal; readonly to: LearnerHandler } | null = null;
 
-  constructor(successor: ServerId, options: HandOverOptions) {
+  constructor(successor: ServerId, options: LeadershipTransferOptions) {
     this.successor = successor;
     this.#options = options;
     this.#leader = options.leader();
     this.#untilMs = options.nowMs() + options.limitMs;
     const refusal = this.#objection();
     if (refusal === null) {
-      this.#leader?.primary?.hold();
+      this.#leader?.primary?.pause();
       options.later(options.limitMs);
     } else {
       this.#end(refusal);
@@ -92,7 +92,7 @@ export class HandOver {
     if (follower === undefined || (this.#last !== null && this.#last.to !== follower))
       return this.#resume(leader, `server ${successor} has lost its connection to the leader`);
     if (this.#last !== null && follower.highestAck >= this.#last.proposal.zxid) {
-      this.#options.report({ level: "info", message: "handing the leadership over", data: { to: successor } });
+      this.#options.report({ level: "info", message: "transferring the leadership", data: { to: successor } });
       this.#end(null);
       return this.#options.ready();
     }
@@ -100,7 +100,7 @@ export class HandOver {
       const { limitMs } = this.#options;
       return this.#resume(
         leader,
-        `server ${successor} is not in step: it did not acknowledge everything within ${limitMs} ms`,
+        `server ${successor} is not caught up: it did not acknowledge everything within ${limitMs} ms`,
       );
     }
     if (this.#last !== null || broadcast.outstandingCount > 0) return;
@@ -120,7 +120,7 @@ export class HandOver {
     if (!canLead(quorum, successor)) return `server ${successor} cannot be elected: its weight is 0`;
     if (this.#leader.follower(successor) !== undefined) return null;
     return reaches(successor)
-      ? `server ${successor} is not in step: it has not received the leader's history yet`
+      ? `server ${successor} is not caught up: it has not received the leader's history yet`
       : `server ${successor} is unreachable`;
   }
 
@@ -138,6 +138,6 @@ export class HandOver {
     if (refusal === null) return;
     const data = { to: this.successor, reason: refusal };
     // Not a warning: all servers may be stopping, and an operator who ordered it gets the reason as the answer.
-    this.#options.report({ level: "info", message: "the leadership was not handed over", data });
+    this.#options.report({ level: "info", message: "the leadership was not transferred", data });
   }
 }

@@ -39,7 +39,7 @@ export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" |
 
 /** The interface of a leader or observer master for its learners' handlers (implemented by LearnerMaster). */
 export interface HandlersLeader {
-  /** The server list for NEWLEADER. */
+  /** The configuration for NEWLEADER. */
   readonly configText: string;
   /** Whether the leader records moves of sessions as txns. */
   readonly recordsMoves: boolean;

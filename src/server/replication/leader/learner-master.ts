@@ -63,7 +63,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
   protected abstract forward(handler: LearnerHandler): void;
   protected abstract ping(handler: LearnerHandler): void;
 
-  /** The server list for NEWLEADER. */
+  /** The configuration for NEWLEADER. */
   get configText(): string {
     return this.world.configText;
   }

@@ -48,8 +48,8 @@ export interface PrimaryOptions {
   readonly report: Reporter;
   unexpected(chart: string, state: string, event: string): void;
   readonly reconfigure: Reconfigure;
-  /** Called before the proposal is sent, because it also needs a quorum of the new list. */
-  reconfigProposed(list: string): void;
+  /** Called before the proposal is sent, because it also needs a quorum of the new configuration. */
+  reconfigProposed(configuration: string): void;
   /** Whether a reconfig has removed this leader: it may propose no more txns. */
   isRemoved(): boolean;
 }
@@ -76,7 +76,9 @@ export class Primary implements Upstream {
   #containersCheckedMs: number;
   /** How many more nodes the present check of containers may remove. */
   #removalsLeft = 0;
-  /** Requests that wait for the next leader, or for the end of a failed hand-over; null if there is no reason to wait. */
+  /**
+   * Requests that wait for the next leader, or for the end of a failed transfer; null if there is no reason to wait.
+   */
   #held: (() => void)[] | null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
@@ -125,7 +127,7 @@ export class Primary implements Upstream {
     counters.proposals++;
     counters.proposalSize.add(entry.length);
     this.broadcast.propose({ zxid, txn, entry, proposedAtMs: environment.monotonicMs() });
-    if (body.type === OpCode.reconfig && this.#options.isRemoved()) this.hold();
+    if (body.type === OpCode.reconfig && this.#options.isRemoved()) this.pause();
   }
 
   /** Submits a learner's request. `applied`: the last txn that the learner had applied when it sent it. */
@@ -137,7 +139,7 @@ export class Primary implements Upstream {
   /**
    * Requests wait from now on. If this role ends before `resume`, their servers submit them to the next leader.
    */
-  hold(): void {
+  pause(): void {
     this.#held ??= [];
   }
 

@@ -50,8 +50,8 @@ export class LearnerRole implements Upstream {
   broadcast: LearnerBroadcast | null = null;
   /** Exists while this server serves clients and observers. */
   observers: ObserverMaster | null = null;
-  /** The server list in the leader's NEWLEADER. */
-  #listOfEpoch = "";
+  /** The configuration in the leader's NEWLEADER. */
+  #configurationOfEpoch = "";
 
   constructor(link: PacketLink, world: RoleWorld<LearnerParts>, chart: PeerChart) {
     this.world = world;
@@ -60,8 +60,8 @@ export class LearnerRole implements Upstream {
     this.connection = new LeaderConnection(link, {
       self: world.self,
       event: (event) => chart.send(event),
-      leadersList: (text) => {
-        this.#listOfEpoch = text;
+      leadersConfiguration: (text) => {
+        this.#configurationOfEpoch = text;
         world.membership.follows(text);
       },
       hot: (type, packet) => this.hot(type, packet),
@@ -90,10 +90,10 @@ export class LearnerRole implements Upstream {
     return this.world.kind === "observer" ? "observer" : "follower";
   }
 
-  /** The leader's server list, which differs from this server's while servers are restarted with another one. */
+  /** The leader's configuration, which differs from this server's while servers are restarted with another one. */
   get leadersText(): string {
     const { membership, configText } = this.world;
-    return membership.version > 0 ? configText : this.#listOfEpoch;
+    return membership.version > 0 ? configText : this.#configurationOfEpoch;
   }
 
   /** Starts buffering the txns after `after`. */

@@ -1,7 +1,7 @@
 /**
- * Addresses of servers. The server's own list has precedence. Servers that appear only in other servers' lists (an
- * ensemble that grows by restarts) are found through those lists or their own election messages. So are servers that
- * have moved by a reconfig of which this server has not heard yet.
+ * Addresses of servers. The server's own configuration has precedence. Servers that appear only in other servers'
+ * configurations (an ensemble that grows by restarts) are found through those configurations or their own election
+ * messages. So are servers that have moved by a reconfig of which this server has not heard yet.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Membership } from "../../config/ensemble/membership.ts";
@@ -27,9 +27,9 @@ const MAX_LISTED = 1024;
 
 export class AddressBook {
   readonly #membership: () => Membership;
-  /** From the lists of other servers. */
+  /** From the configurations of other servers. */
   readonly #listed = new Map<ServerId, { readonly server: ServerSpec; readonly version: number }>();
-  /** Addresses that servers outside all known lists have sent themselves. */
+  /** Addresses that servers outside all known configurations have sent themselves. */
   readonly #introduced = new Map<ServerId, ServerAddress>();
   /** Number of failed attempts to reach each server. */
   readonly #failures = new Map<ServerId, number>();
@@ -57,7 +57,7 @@ export class AddressBook {
     this.#failures.set(id, (this.#failures.get(id) ?? 0) + 1);
   }
 
-  /** Adds the addresses in the list of another member. */
+  /** Adds the addresses in the configuration of another member. */
   heard({ servers, version }: Membership): void {
     for (const server of servers)
       if (wildcardAsNull(server.host) !== null && (this.#listed.size < MAX_LISTED || this.#listed.has(server.id)))
@@ -65,7 +65,7 @@ export class AddressBook {
   }
 
   /**
-   * Adds the addresses that a server outside all known lists has sent.
+   * Adds the addresses that a server outside all known configurations has sent.
    * @returns whether one of them (`host:electionPort`) is usable
    */
   introduced(id: ServerId, addresses: readonly string[]): boolean {

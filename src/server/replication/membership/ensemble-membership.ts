@@ -13,42 +13,45 @@ import {
 } from "../../config/ensemble/membership.ts";
 import { STANDALONE_NOTE } from "../../persistence/storage-facts.ts";
 import { AddressBook } from "./address-book.ts";
-import { DecidingLists } from "./joint-configuration.ts";
+import { JointConfiguration } from "./joint-configuration.ts";
 import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
 
 /** The state as plain data, which the model checker stores between steps instead of the object. */
 export interface MembershipState {
   readonly text: string;
-  /** The deciding lists, as in `currentEpoch`. */
+  /** The joint configuration, as in `currentEpoch`. */
   readonly note: string | null;
   readonly proposed: QuorumConfig | null;
   readonly quorum: QuorumConfig;
 }
 
 /** What the host knows about the time when this server last served. */
-export interface ListHistory {
-  /** Whether the operator has changed the configured list since then; true if that is unknown. */
+export interface ConfigurationHistory {
+  /** Whether the operator has changed the configuration in the files since then; true if that is unknown. */
   readonly edited: boolean;
-  /** Version of the list that was in force; 0 if unknown. */
+  /** Version of the configuration that was in force; 0 if unknown. */
   readonly lastVersion: number;
 }
 
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
-  /** From zoo.cfg or its dynamicConfigFile; later the list of the last established epoch. */
+  /** From zoo.cfg or its dynamicConfigFile; later the configuration of the last established epoch. */
   #listed: Membership;
-  /** Whether the configured list is edited, until the data is loaded. */
+  /** Whether the configuration in the files is edited, until the data is loaded. */
   #edited = false;
-  /** Reconfigs with a lower version were replaced by a later list or by the operator. */
+  /** Reconfigs with a lower version were replaced by a later configuration or by the operator. */
   #minVersion = 0;
-  /** The list of a reconfig that the operator's list replaces, and that never was in force here. */
+  /** The configuration of a reconfig that the operator's configuration replaces, and that never was in force here. */
   #unfinished: QuorumConfig | null = null;
-  /** Whether the configured list contradicts a reconfig in the history without having a higher version. */
+  /** Whether the configuration in the files contradicts a reconfig in the history without having a higher version. */
   #needsVersion = false;
-  /** The list of a reconfig that is proposed but not committed. Until then, a quorum of this list is needed as well. */
+  /**
+   * The configuration of a reconfig that is proposed but not committed. Until then, a quorum of this configuration is
+   * needed as well.
+   */
   #proposed: QuorumConfig | null = null;
-  readonly #deciding: DecidingLists;
-  /** Called when the set of deciding servers changes. */
+  readonly #joint: JointConfiguration;
+  /** Called when the quorum rule changes. */
   readonly #changed: (quorum: QuorumConfig) => void;
   /** Whether everything in the log was acknowledged before this server joined an ensemble. */
   #standaloneHistory = false;
@@ -60,13 +63,13 @@ export class EnsembleMembership {
   constructor(
     current: Membership,
     changed: (quorum: QuorumConfig) => void = () => {},
-    deciding: DecidingLists = new DecidingLists(),
+    joint: JointConfiguration = new JointConfiguration(),
   ) {
     this.#changed = changed;
-    this.#deciding = deciding;
+    this.#joint = joint;
     this.#listed = current;
     this.#current = current;
-    // The reconfigured list may lack this server or have other addresses.
+    // A configuration from a reconfig may lack this server or have other addresses.
     this.addresses.heard(current);
     this.#own = quorumOf(current);
     this.#quorum = this.#own;
@@ -74,20 +77,20 @@ export class EnsembleMembership {
   }
 
   /** To be called before the data is loaded. */
-  remember({ edited, lastVersion }: ListHistory): void {
+  remember({ edited, lastVersion }: ConfigurationHistory): void {
     this.#edited = edited;
     this.#minVersion = lastVersion;
   }
 
   get state(): MembershipState {
-    return { text: this.#text, note: this.#deciding.note, proposed: this.#proposed, quorum: this.#quorum };
+    return { text: this.#text, note: this.#joint.note, proposed: this.#proposed, quorum: this.#quorum };
   }
 
   /** Restores `state`. */
   resume({ text, note, proposed, quorum }: MembershipState): void {
     const current = parseMembership(text);
     if (current !== null) this.#take(current);
-    this.#deciding.recovered(note);
+    this.#joint.recovered(note);
     this.#proposed = proposed;
     this.#quorum = quorum;
   }
@@ -96,19 +99,19 @@ export class EnsembleMembership {
     return this.#current;
   }
 
-  /** The quorum rule: a quorum of the own list and of earlier lists that still decide. */
+  /** The quorum rule: a quorum of the own configuration and of earlier configurations that still decide. */
   get quorum(): QuorumConfig {
     return this.#quorum;
   }
 
-  /** Text of the list as in /zookeeper/config and notifications. */
+  /** Text of the configuration as in /zookeeper/config and notifications. */
   get text(): string {
     return this.#text;
   }
 
-  /** Text of the list for a leader's NEWLEADER. */
+  /** Text of the configuration for a leader's NEWLEADER. */
   get newLeaderText(): string {
-    return this.#text + this.#deciding.addition(this.#own);
+    return this.#text + this.#joint.addition(this.#own);
   }
 
   /** Why a leader must not replace this server's history, or null. */
@@ -119,26 +122,32 @@ export class EnsembleMembership {
   /** `note`: the second line of `currentEpoch`. */
   recovered(note: string | null): void {
     this.#standaloneHistory = note === STANDALONE_NOTE;
-    this.#deciding.recovered(note);
-    if (this.#unfinished !== null) this.#deciding.mayDecide(this.#unfinished);
+    this.#joint.recovered(note);
+    if (this.#unfinished !== null) this.#joint.mayDecide(this.#unfinished);
     this.#update();
   }
 
-  /** The note for the `currentEpoch` that is being written. The epoch of a leader is decided by the leader's list. */
+  /**
+   * The note for the `currentEpoch` that is being written. The epoch of a leader is decided by the leader's
+   * configuration.
+   */
   noteFor(role: "leader" | "learner"): string | null {
     this.#standaloneHistory = false;
     if (role === "leader") {
-      this.#deciding.proposed(this.#own);
+      this.#joint.proposed(this.#own);
       this.#update();
     }
-    return this.#deciding.note;
+    return this.#joint.note;
   }
 
-  /** Called at NEWLEADER, with the leader's list. The change of the quorum is reported after this role has ended. */
+  /**
+   * Called at NEWLEADER, with the leader's configuration. The change of the quorum is reported after this role has
+   * ended.
+   */
   follows(newLeaderText: string): void {
     const leaders = parseMembership(newLeaderText);
     if (leaders === null) return;
-    this.#deciding.promised(quorumOf(leaders), newLeaderText);
+    this.#joint.promised(quorumOf(leaders), newLeaderText);
   }
 
   roleEnded(): void {
@@ -150,12 +159,15 @@ export class EnsembleMembership {
     return this.#proposed !== null;
   }
 
-  /** Whether the newest list has a vote for the server: the one of a reconfig that is under way, or else the present one. */
+  /**
+   * Whether the newest configuration has a vote for the server: the one of a reconfig that is under way, or else the
+   * present one.
+   */
   keeps(server: ServerId): boolean {
     return isVoter(this.#proposed ?? this.#own, server);
   }
 
-  /** This leader proposes a list; from now on quorums of both lists are needed. */
+  /** This leader proposes a configuration; from now on quorums of both configurations are needed. */
   propose(next: Membership): void {
     this.#proposed = quorumOf(next);
     this.#update();
@@ -167,17 +179,18 @@ export class EnsembleMembership {
    */
   activate(text: string, committed: boolean): string | null {
     const next = parseMembership(text);
-    if (next === null) return this.#deciding.note;
+    if (next === null) return this.#joint.note;
     this.#take(next);
-    if (committed) this.#deciding.decided(this.#own);
+    if (committed) this.#joint.decided(this.#own);
     this.#update();
-    return this.#deciding.note;
+    return this.#joint.note;
   }
 
   /**
-   * The tree was loaded. Its list is used only if a reconfig made it after the configured list was written.
-   * @param text the list in the tree, or null
-   * @param logged the list of a later reconfig that is logged and not applied, or null
+   * The tree was loaded. Its configuration is used only if a reconfig made it after the configuration in the files was
+   * written.
+   * @param text the configuration in the tree, or null
+   * @param logged the configuration of a later reconfig that is logged and not applied, or null
    */
   reloaded(text: string | null, logged: string | null = null): void {
     const listed = this.#listed;
@@ -197,20 +210,20 @@ export class EnsembleMembership {
     this.#update();
   }
 
-  /** Whether the list of this reconfig was replaced, so that its txn changes nothing when it is applied. */
+  /** Whether the configuration of this reconfig was replaced, so that its txn changes nothing when it is applied. */
   isReplaced(text: string): boolean {
     return (parseMembership(text)?.version ?? 0) < Math.max(this.#minVersion, this.#current.version);
   }
 
   /**
-   * The first epoch of a list from a file gives the list a version, so that it has precedence over all other lists from
-   * files and over earlier reconfigs.
+   * The first epoch of a configuration from a file gives the configuration a version, so that it has precedence over
+   * all other configurations from files and over earlier reconfigs.
    */
   establish(version: Zxid): void {
     if (this.#current.version === 0 || this.#needsVersion) this.#take({ ...this.#current, version });
   }
 
-  /** A learner adopts its leader's list if that is newer. */
+  /** A learner adopts its leader's configuration if that is newer. */
   adopt(newLeaderText: string): void {
     const leaders = parseMembership(newLeaderText);
     if (leaders !== null && leaders.version > this.#current.version) this.#take(leaders);
@@ -228,13 +241,13 @@ export class EnsembleMembership {
   established(): string | null {
     this.#listed = this.#current;
     this.#unfinished = null;
-    const changed = this.#deciding.established();
+    const changed = this.#joint.established();
     this.#update();
-    return changed ? this.#deciding.note : null;
+    return changed ? this.#joint.note : null;
   }
 
   #update(): void {
-    const also = [...this.#deciding.besides(this.#own), ...(this.#proposed === null ? [] : [this.#proposed])];
+    const also = [...this.#joint.besides(this.#own), ...(this.#proposed === null ? [] : [this.#proposed])];
     const quorum = also.length === 0 ? this.#own : { ...this.#own, also };
     if (JSON.stringify(quorum) === JSON.stringify(this.#quorum)) return;
     this.#quorum = quorum;
@@ -242,8 +255,10 @@ export class EnsembleMembership {
   }
 }
 
-/** null unless a txn has made this list. A version at the start of an epoch marks a copy of some server's file. */
+/**
+ * null unless a txn has made this configuration. A version at the start of an epoch marks a copy of some server's file.
+ */
 function reconfigIn(text: string | null): Membership | null {
-  const list = text === null ? null : parseMembership(text);
-  return list !== null && counterOf(list.version as Zxid) > 0 ? list : null;
+  const configuration = text === null ? null : parseMembership(text);
+  return configuration !== null && counterOf(configuration.version as Zxid) > 0 ? configuration : null;
 }

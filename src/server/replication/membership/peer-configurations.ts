@@ -1,30 +1,36 @@
 /**
- * Compares the server lists that peers send with their votes with this server's list. They differ while an operator
- * restarts servers one by one with a new list, or by mistake. Each difference is logged once per list.
+ * Compares the configurations that peers send with their votes with this server's configuration. They differ while an
+ * operator restarts servers one by one with a new configuration, or by mistake. Each difference is logged once per
+ * configuration.
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
-import { differences, MAX_LIST_CHARACTERS, parseMembership, quorumOf } from "../../config/ensemble/membership.ts";
+import {
+  differences,
+  MAX_CONFIGURATION_CHARACTERS,
+  parseMembership,
+  quorumOf,
+} from "../../config/ensemble/membership.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
 
-interface PeerList {
+interface PeerConfiguration {
   readonly text: string;
   readonly ours: string;
   readonly quorum: QuorumConfig | null;
 }
 
-export class PeerLists {
+export class PeerConfigurations {
   readonly #membership: EnsembleMembership;
   readonly #report: Reporter;
-  readonly #latest = new Map<ServerId, PeerList>();
+  readonly #latest = new Map<ServerId, PeerConfiguration>();
 
   constructor(membership: EnsembleMembership, report: Reporter) {
     this.#membership = membership;
     this.#report = report;
   }
 
-  /** @returns the quorum rule of the peer's list; null if it is the same as ours or the peer sent none */
+  /** @returns the quorum rule of the peer's configuration; null if it is the same as ours or the peer sent none */
   heard(from: ServerId, text: string | null): QuorumConfig | null {
     const ours = this.#membership.text;
     if (text === null || text === "" || text === ours) {
@@ -40,9 +46,13 @@ export class PeerLists {
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
     const { current, addresses } = this.#membership;
-    const theirs = text.length > MAX_LIST_CHARACTERS ? null : parseMembership(text);
+    const theirs = text.length > MAX_CONFIGURATION_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
-      this.#report({ level: "warn", message: "a server sent a server list that cannot be read", data: { from, text } });
+      this.#report({
+        level: "warn",
+        message: "a server sent a configuration that cannot be read",
+        data: { from, text },
+      });
       return null;
     }
     if (current.servers.some((server) => server.id === from)) addresses.heard(theirs);
@@ -50,7 +60,7 @@ export class PeerLists {
     if (found.length > 0) {
       this.#report({
         level: "warn",
-        message: `the server list of server ${from} differs from this server's: ${found.join("; ")}`,
+        message: `the configuration of server ${from} differs from this server's: ${found.join("; ")}`,
       });
     }
     const quorum = quorumOf(theirs);

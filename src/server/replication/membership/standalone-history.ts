@@ -3,28 +3,28 @@
  */
 import { votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
-import { parseLists } from "./joint-configuration.ts";
+import { parseConfigurations } from "./joint-configuration.ts";
 
 /**
  * A server that belonged to an ensemble may lack writes that the others have acknowledged. @returns why it must not run
  * standalone, or null
  */
 export function refusalToRunStandalone(note: string | null, dataDir: string): string | null {
-  const voters = (parseLists(note) ?? []).flatMap((list) => votersOf(list));
+  const voters = (parseConfigurations(note) ?? []).flatMap((configuration) => votersOf(configuration));
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
   if (members.length < 2) return null;
   return (
     `this directory belongs to an ensemble of the servers ${members.join(", ")}; alone, this server may lack ` +
-    "writes that the others acknowledged. Start it with its server list again, or, to continue with the data that it has, run: " +
-    forgetListsCommand(dataDir)
+    "writes that the others acknowledged. Start it with its configuration again, or, to continue with the data that it has, run: " +
+    forgetConfigurationsCommand(dataDir)
   );
 }
 
 /**
- * The command after which only the configured list counts. Recovery takes the epoch from the log; `acceptedEpoch` stays,
- * so that no epoch is used twice.
+ * The command after which only the configuration in the files counts. Recovery takes the epoch from the log;
+ * `acceptedEpoch` stays, so that no epoch is used twice.
  */
-export function forgetListsCommand(dataDir: string): string {
+export function forgetConfigurationsCommand(dataDir: string): string {
   return `rm ${dataDir}/version-2/currentEpoch`;
 }
 

@@ -49,7 +49,7 @@ export class MasterInquiry {
     this.#connection = new LeaderConnection(link, {
       self: config.serverId,
       event: ({ type }) => this.#end(type === "LEADERINFO" ? true : this.#wrongAnswer()),
-      leadersList: () => {},
+      leadersConfiguration: () => {},
       hot: () => this.#end(this.#wrongAnswer()),
       nowMs,
     });

@@ -41,7 +41,7 @@ function observer(reachable: number[], settings: { observerMasterPort?: number |
     isAccepted: () => state.phase === "accepted",
     report: (report) => void state.reports.push(report),
     clients: {
-      holdRequests: () => void state.log.push("hold"),
+      pauseRequests: () => void state.log.push("pause"),
       get answered() {
         return state.answered;
       },
@@ -129,7 +129,7 @@ test("an observer leaves the leader for a follower that accepts observers, once 
   expect(state.log).toEqual([]);
   observed.inquiry(71)?.data(answer.subarray(10));
   observed.progress();
-  expect(state.log.splice(0)).toEqual(["socket.destroy 71", "hold"]);
+  expect(state.log.splice(0)).toEqual(["socket.destroy 71", "pause"]);
   state.answered = true;
   observed.progress();
   expect(state.log).toEqual(["leave"]);

@@ -28,7 +28,7 @@ export interface ObservedServerOptions extends Omit<MasterInquiryOptions, "ended
   /** Whether that server has accepted this observer. */
   isAccepted(): boolean;
   readonly clients: {
-    holdRequests(): void;
+    pauseRequests(): void;
     readonly answered: boolean;
   };
   /** Ends the connection to the leader; `choose` is called next. */
@@ -167,7 +167,7 @@ export class ObservedServer {
     const { config, clients, observedLeader, nowMs } = this.#options;
     if (observedLeader() === null) return;
     // The leader continues, so a write that it has not answered could not be sent again: it would happen twice.
-    clients.holdRequests();
+    clients.pauseRequests();
     this.#next = { follower, latestMs: nowMs() + config.syncLimitTicks * config.tickTimeMs };
   }
 

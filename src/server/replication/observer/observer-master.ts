@@ -107,7 +107,7 @@ export class ObserverMaster extends LearnerMaster {
     for (const handler of this.#forwarded) handler.send(PacketType.INFORM, zxid, entry);
   }
 
-  /** The leader's packet names the leader under the new list, and so does an observer's. */
+  /** The leader's packet names the leader under the new configuration, and so does an observer's. */
   #activated(zxid: Zxid, entry: Buffer): void {
     const leader = Buffer.alloc(8);
     leader.writeBigInt64BE(BigInt(this.#follower.connection.designatedLeader ?? this.chart.context.leader ?? 0));

@@ -78,7 +78,7 @@ export class ClientConnection {
   login: AuthExchange | null = null;
   /** A request that was read but must not be executed yet. */
   deferred: PendingRequest | null = null;
-  /** Monotonic time in ms since which its received requests wait, because it is held back; infinity if none does. */
+  /** Monotonic time in ms since which its received requests wait, because it is paused; infinity if none does. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
   /** Work for the watch events that its last write caused here. Its next writes will probably cause as many. */
   workOfEvents = 0;

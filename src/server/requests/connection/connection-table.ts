@@ -25,9 +25,9 @@ export const awaitsFirstFrame = whichStates((state) => lists(state, "SESSION_REQ
 /** A session was requested, and the ensemble has not answered. */
 export const awaitsSession = whichStates((state) => lists(state, "SESSION_CONFIRMED"));
 /** Reading may be paused. Credentials are always read: they are few, and nothing else is accepted before them. */
-export const canBePaused = whichStates((state) => lists(state, "HELD_BACK"));
+export const canBePaused = whichStates((state) => lists(state, "PAUSED"));
 /** Reading is paused. */
-export const isPaused = whichStates((state) => lists(state, "LET_GO"));
+export const isPaused = whichStates((state) => lists(state, "RESUMED"));
 /** The session is served here: replies and watch events may be written. */
 export const isServed = whichStates((state) => lists(state, "OVERFLOWED") && !lists(state, "FLUSHED"));
 /** The connection closes when its output was passed to the socket. */

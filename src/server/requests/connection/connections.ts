@@ -40,7 +40,7 @@ export class Connections {
   readonly #left: (connection: ClientConnection) => void;
   /** Monotonic time in ms at which `sweep` is due. */
   nextSweepMs = 0;
-  /** Effects of steps that were caused without an effects array at hand; `handOver` appends them. */
+  /** Effects of steps that were caused without an effects array at hand; `takeEffects` appends them. */
   #effects: Effects = [];
 
   /**
@@ -191,7 +191,7 @@ export class Connections {
   }
 
   /** Appends the effects of all steps since the last call. */
-  handOver(effects: Effects): void {
+  takeEffects(effects: Effects): void {
     if (this.#effects.length === 0) return;
     for (const effect of this.#effects) effects.push(effect);
     this.#effects = [];

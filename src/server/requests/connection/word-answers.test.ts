@@ -21,7 +21,7 @@ function answering() {
     const effects: Effects = [];
     const again = words.endTurn(0, effects) ? ["again"] : [];
     connections.flush(effects, () => false);
-    connections.handOver(effects);
+    connections.takeEffects(effects);
     return [...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`), ...again];
   };
   return { connections, ask, turn };

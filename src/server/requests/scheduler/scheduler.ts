@@ -269,7 +269,7 @@ export class Scheduler {
   #pause(connection: ClientConnection): void {
     if (!canBePaused[connection.state]) return;
     connection.waitingSinceMs = Math.min(connection.waitingSinceMs, this.#executor.nowMs);
-    this.#connections.step(connection, "HELD_BACK");
+    this.#connections.step(connection, "PAUSED");
     this.#paused.push(connection);
   }
 
@@ -317,7 +317,7 @@ export class Scheduler {
   }
 
   #resume(connection: ClientConnection): void {
-    this.#connections.step(connection, "LET_GO");
+    this.#connections.step(connection, "RESUMED");
     const { deferred } = connection;
     connection.deferred = null;
     if (deferred !== null) this.#executeDeferred(connection, deferred);

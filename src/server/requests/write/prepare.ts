@@ -35,8 +35,8 @@ import { PrepareChange } from "./prepare-change.ts";
 import { maxTxnBytes } from "./txn-size.ts";
 
 /**
- * Returns the text of the list that a reconfig requests, as it will be from this zxid on. The reason for a refusal is
- * logged only if the client may change the list: others could fill the log.
+ * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on. The reason for a
+ * refusal is logged only if the client may change the configuration: others could fill the log.
  */
 export type Reconfigure = (ask: ReconfigAsk, zxid: Zxid, mayChange: boolean) => string | ErrorCode;
 
@@ -189,7 +189,8 @@ export class Prepare {
   }
 
   /**
-   * The permission to change the list is checked last, so an invalid request gets its specific error from any client.
+   * The permission to change the configuration is checked last, so an invalid request gets its specific error from any
+   * client.
    */
   #reconfig(request: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
     const ask = ReconfigRequest.read(this.#reader);
