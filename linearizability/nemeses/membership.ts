@@ -1,7 +1,7 @@
 /**
  * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that claim to be members.
  */
-import { nonsense, say } from "../../src/testing/support/invalid-messages.ts";
+import { invalidMessage, say } from "../../src/testing/support/invalid-messages.ts";
 import { PEER_PORTS } from "../cluster/network/network.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
@@ -62,7 +62,7 @@ const unknownPeers: Nemesis = {
     const one = (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
       const { ports } = random.pick(cluster.servers);
-      return say(ports[port], nonsense(port, cluster.ids, random));
+      return say(ports[port], invalidMessage(port, cluster.ids, random));
     };
     await field.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
       inject: () => {},

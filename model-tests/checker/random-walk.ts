@@ -6,7 +6,7 @@
 import { Random } from "../../src/testing/random.ts";
 import { Fingerprinter } from "./fingerprint.ts";
 import type { Model, StateProperty, Words } from "./model.ts";
-import { type Counterexample, counterexampleAt } from "./trace.ts";
+import { type Counterexample, counterexampleAt, type TraceStep } from "./trace.ts";
 
 export interface WalkOptions {
   readonly seed: number;
@@ -136,4 +136,24 @@ function withoutDetours(ordinals: readonly number[], marks: readonly string[]): 
   for (let at = 0; at < ordinals.length; at = marks.lastIndexOf(marks[at] as string) + 1)
     kept.push(ordinals[at] as number);
   return kept;
+}
+
+// Random runs of a model, as traces.
+
+export function randomTrace(model: Model<unknown>, seed: number, steps: number): TraceStep[] {
+  const random = new Random(seed);
+  const initial: Words[] = [];
+  model.initial((words) => initial.push(words.slice()));
+  const trace: TraceStep[] = [{ action: null, words: random.pick(initial) }];
+  while (trace.length <= steps) {
+    const next: TraceStep[] = [];
+    model.successors((trace.at(-1) as TraceStep).words, (words, action) => next.push({ action, words: words.slice() }));
+    // There are many possible faults in every state, so other steps are preferred most of the time.
+    const useful = next.filter(({ action }) => model.isFault?.(action as number) !== true);
+    const pool = useful.length > 0 && random.chance(0.85) ? useful : next;
+    const chosen = pool[random.below(pool.length)];
+    if (chosen === undefined) break;
+    trace.push(chosen);
+  }
+  return trace;
 }

@@ -13,8 +13,8 @@ import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { ApplyResult } from "../../src/server/tree/apply-result.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import type { Mutant } from "../checker/check.ts";
-import { TICK_MS } from "../models/sessions/leader-part.ts";
-import { type Hand, sessionOf } from "../models/sessions/server-part.ts";
+import { TICK_MS } from "../models/sessions/leader-core.ts";
+import { type Hand, sessionOf } from "../models/sessions/server-core.ts";
 import {
   ANY_LAG,
   boundsText,

@@ -3,6 +3,9 @@
  * production's charts and cores or of the model's disk and wiring, each with the invariant that detects it.
  */
 
+import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
+import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
+import { Peer } from "../../src/server/replication/peer.ts";
 import type { Mutant } from "../checker/check.ts";
 import { BROADCAST_MUTANTS } from "./zab-broadcast-mutants.ts";
 import { EPOCH_MUTANTS } from "./zab-epoch-mutants.ts";
@@ -10,7 +13,61 @@ import { asMutant, type ZabMutant } from "./zab-mutant.ts";
 import { PLAN_MUTANTS } from "./zab-plan-mutants.ts";
 import { RECOVERY_MUTANTS } from "./zab-recovery-mutants.ts";
 import { SYNC_MUTANTS } from "./zab-sync-mutants.ts";
-import { WIRING_MUTANTS } from "./zab-wiring-mutants.ts";
+
+// Our own mutants: errors in the roles, which connect charts and cores (src/server/replication).
+
+/** The learner treats a proposal as durable when it is passed to the log. */
+class HastyRole extends LearnerRole {
+  protected override hot(...[type, packet]: Parameters<LearnerRole["hot"]>): void {
+    super.hot(type, packet);
+    if (type === "PROPOSAL") this.broadcast?.appended(packet.zxid);
+  }
+}
+
+/** The leader does not notify its broadcast core that a learner has left. */
+class ForgetfulRole extends LeaderRole {
+  override left(...[handler, reason]: Parameters<LeaderRole["left"]>): void {
+    const { broadcast } = this;
+    this.broadcast = null;
+    super.left(handler, reason);
+    this.broadcast = broadcast;
+  }
+}
+
+/** The leader's chart is told of its acceptedEpoch while the disk is still writing it. */
+class HastyLeader extends Peer {
+  protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
+    super.perform(effect);
+    if (effect.type === "acceptedEpoch.write" && this.roles.leader !== null)
+      this.chart.send({ type: "ACCEPTED_EPOCH_WRITTEN", epoch: effect.epoch });
+  }
+}
+
+export const WIRING_MUTANTS: readonly ZabMutant[] = [
+  {
+    name: "a role acknowledges before the fsync",
+    story: "The role's core is correct, but it is told of an fsync that has not happened.",
+    parts: { LearnerRole: HastyRole },
+    bounds: { serving: 2, txns: 2 },
+    killer: "I6 DurableBeforeAck",
+    depth: 3,
+  },
+  {
+    name: "a role counts the acks of a disconnected learner",
+    story: "The role's core would drop these acks, but nobody tells it that the learner has left.",
+    parts: { LeaderRole: ForgetfulRole },
+    bounds: { serving: 2 },
+    killer: "I4 CommittedLogDurability",
+    depth: 13,
+  },
+  {
+    name: "a role reports an epoch as stored too early",
+    story: "The chart waits until acceptedEpoch is stored, but it is told so while the disk is still writing.",
+    parts: { Peer: HastyLeader },
+    killer: "I5 EpochDiscipline",
+    depth: 6,
+  },
+];
 
 export const ZAB_CORE_MUTANTS: readonly ZabMutant[] = [
   ...SYNC_MUTANTS,

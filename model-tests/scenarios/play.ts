@@ -22,7 +22,6 @@ import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "../simulator/world.ts";
 import { Recorder } from "./recorder.ts";
-import type { Block } from "./transcript.ts";
 
 const SERVING_WITHIN_MS = 60_000;
 const ANSWER_WITHIN_MS = 60_000;
@@ -214,4 +213,42 @@ function wipe(server: SimServer): void {
   for (const area of ["log", "snap"] as const) {
     for (const file of [...server.disk.files(area).keys()]) server.disk.remove(area, file);
   }
+}
+
+// Scenario transcripts: prose, commands and, below a line of dashes, the recorded events. A transcript is both a test
+// (the events must be the same again) and documentation (readers who know the Zab paper can follow it).
+
+export interface Block {
+  /** Comment lines, including their `#`. */
+  readonly prose: readonly string[];
+  readonly commands: readonly string[];
+  /** null if nothing was recorded yet. */
+  readonly recorded: readonly string[] | null;
+}
+
+const RULE = "----";
+
+export function parseTranscript(text: string): Block[] {
+  return text
+    .split(/\n{2,}/)
+    .map((part) => part.split("\n").filter((line) => line.trim() !== ""))
+    .filter((lines) => lines.length > 0)
+    .map((lines) => {
+      const rule = lines.indexOf(RULE);
+      const above = rule < 0 ? lines : lines.slice(0, rule);
+      return {
+        prose: above.filter((line) => line.startsWith("#")),
+        commands: above.filter((line) => !line.startsWith("#")),
+        recorded: rule < 0 ? null : lines.slice(rule + 1),
+      };
+    });
+}
+
+export function formatTranscript(blocks: readonly Block[]): string {
+  const parts = blocks.map(({ prose, commands, recorded }) => {
+    const lines = [...prose, ...commands];
+    if (recorded !== null && commands.length > 0) lines.push(RULE, ...recorded);
+    return lines.join("\n");
+  });
+  return `${parts.join("\n\n")}\n`;
 }

@@ -5,8 +5,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { play } from "./play.ts";
-import { formatTranscript, parseTranscript } from "./transcript.ts";
+import { formatTranscript, parseTranscript, play } from "./play.ts";
 
 const here = import.meta.dirname;
 const files = readdirSync(here, { recursive: true, encoding: "utf8" })

@@ -6,13 +6,34 @@
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Fault } from "./faults.ts";
-import { intrude } from "./invalid-messages.ts";
-import { transferLeadershipOften } from "./leadership-transfers.ts";
 import { LOW_LIMIT, writeNearLimits } from "./limits.ts";
+import { sendInvalidMessages, transferLeadershipOften } from "./nemeses.ts";
 import { keepPipelines } from "./pipelines.ts";
 import { READ_ONLY_MODE, readEverywhere } from "./read-only-clients.ts";
 import { World } from "./world.ts";
+
+/** The faults of a simulated ensemble; see chaos.ts. */
+export type Fault =
+  | "kill"
+  | "powerLoss"
+  | "pause"
+  | "cut"
+  | "isolate"
+  | "reset"
+  | "wipe"
+  /**
+   * Writes of one server fail, sometimes after a part of their bytes. The server stops and is restarted with the data
+   * that it has.
+   */
+  | "badDisk"
+  /** A client is disconnected, sometimes for longer than its session timeout. */
+  | "silence"
+  /** Servers are restarted one by one with a larger or smaller configuration, in any order, with kills in between. */
+  | "resize"
+  /**
+   * Invalid data, numbers of running servers, and impossible epochs and rounds are sent to the ports between servers.
+   */
+  | "unknown-peers";
 
 export interface ChaosOptions {
   /** Whether the ensemble also grows and shrinks by restarts with another configuration. */
@@ -301,7 +322,7 @@ class ChaosRun {
         return this.#resize();
       case "unknown-peers":
         this.#log("unknown-peers");
-        return intrude(world, () => this.#pickServer(), this.#members);
+        return sendInvalidMessages(world, () => this.#pickServer(), this.#members);
       case "silence": {
         const client = `c${1 + random.below(this.#clients.length)}`;
         this.#log(`silence ${client}`);

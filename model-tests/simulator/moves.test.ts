@@ -5,12 +5,12 @@ import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { ConnectRequest, ConnectResponse } from "../../src/common/protocol/records.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
-import { Openings } from "../../src/server/requests/connection/session-opening.ts";
+import { SessionOpening } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { connectRequest, frame, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { framesOf } from "../models/sessions/server-part.ts";
+import { framesOf } from "../models/sessions/server-core.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
@@ -125,7 +125,7 @@ test("a write behind a ConnectRequest that is older than the last move is refuse
 });
 
 test.for([
-  ["servers ignore moves", "follower", "the leader dies", () => vi.spyOn(Openings.prototype, "moved")],
+  ["servers ignore moves", "follower", "the leader dies", () => vi.spyOn(SessionOpening.prototype, "moved")],
   ["the leader forgets when a session moved", "observer", "nothing", () => vi.spyOn(SessionTracker.prototype, "moved")],
 ] as const)("the old write is noticed if %s", async ([, from, meanwhile, plant]) => {
   const planted = plant().mockImplementation(() => {});

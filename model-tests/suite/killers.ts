@@ -10,7 +10,6 @@ import {
   ELECTION_STEP_INVARIANTS,
   EVERYONE_SETTLES,
 } from "../../spec/invariants/election.invariants.ts";
-import { SYNC_INVARIANTS } from "../../spec/invariants/leadership.invariants.ts";
 import {
   MEMBERSHIP_INVARIANTS,
   MEMBERSHIP_LIVENESS,
@@ -18,6 +17,7 @@ import {
 } from "../../spec/invariants/membership.invariants.ts";
 import { COUNTER_INVARIANTS, REPLAY_INVARIANTS } from "../../spec/invariants/replay.invariants.ts";
 import { SESSION_INVARIANTS } from "../../spec/invariants/session.invariants.ts";
+import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
 import { WATCH_INVARIANTS } from "../../spec/invariants/watch.invariants.ts";
 import {
   ZAB_INVARIANTS as PRODUCTION_INVARIANTS,

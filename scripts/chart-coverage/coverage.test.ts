@@ -4,7 +4,7 @@ import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { charts } from "../../spec/charts.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { CoverageData } from "../diagrams/coverage.ts";
-import { UNFIRED } from "./uncovered-transitions.ts";
+import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const FILE = inCheckout("docs/charts/coverage.json");
 const REMEDY =
@@ -22,6 +22,8 @@ test("exactly the uncovered transitions have a reason", () => {
     const keys = Object.keys(transitions).filter((key) => transitions[key]?.length === 0);
     if (keys.length > 0) never[chart] = keys;
   }
-  expect(Object.fromEntries(Object.entries(UNFIRED).map(([chart, why]) => [chart, Object.keys(why)]))).toEqual(never);
-  expect(data.unfired, REMEDY).toEqual(UNFIRED);
+  expect(
+    Object.fromEntries(Object.entries(UNCOVERED_TRANSITIONS).map(([chart, why]) => [chart, Object.keys(why)])),
+  ).toEqual(never);
+  expect(data.unfired, REMEDY).toEqual(UNCOVERED_TRANSITIONS);
 });

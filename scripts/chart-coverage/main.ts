@@ -6,8 +6,7 @@ import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatRow } from "../../src/cli/table.ts";
 import { COVERAGE_SOURCES, CoverageData } from "../diagrams/coverage.ts";
 import { COVERAGE_FILE } from "../diagrams/files.ts";
-import { measure } from "./measure.ts";
-import { UNFIRED } from "./uncovered-transitions.ts";
+import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const SEEDS = 40;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -36,7 +35,7 @@ await runTool(command, async () => {
     told: say,
   });
   const file = join("docs/charts", COVERAGE_FILE);
-  writeJsonFile(CoverageData, file, { charts, unfired: UNFIRED }, 1);
+  writeJsonFile(CoverageData, file, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);
@@ -44,7 +43,7 @@ await runTool(command, async () => {
     const any = sources.filter((it) => it.length > 0).length;
     say(formatRow([chart, `${sources.length} transitions: ${by.join(", ")}, any ${any}`], [19]));
     for (const [key, taken] of Object.entries(transitions)) {
-      if (taken.length === 0) say(`  never: ${key} (${UNFIRED[chart]?.[key] ?? "NO REASON GIVEN"})`);
+      if (taken.length === 0) say(`  never: ${key} (${UNCOVERED_TRANSITIONS[chart]?.[key] ?? "NO REASON GIVEN"})`);
     }
   }
   say(`${file}: now run \`npm run diagrams\``);

@@ -3,7 +3,6 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { modulesOf } from "./modules.ts";
 
 const read = (file: string): string => readFileSync(inCheckout(file), "utf8");
 
@@ -28,4 +27,15 @@ export async function writeClientPackage(output: string): Promise<void> {
     dependencies: Object.fromEntries(imported),
   };
   writeFileSync(join(output, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
+/** The compiled modules that the entries (`./build/….js`) import, directly or not, as the compiler lists them. */
+export async function modulesOf(entries: readonly string[]): Promise<string[]> {
+  const root = inCheckout(".");
+  const sources = entries.map((entry) => entry.replace(/^\.\/build\/(.*)\.js$/, "$1.ts"));
+  const args = ["--ignoreConfig", "--listFilesOnly", "--module", "nodenext", ...sources];
+  const { stdout } = await execa("tsc", args, { cwd: root, preferLocal: true, lines: true });
+  return stdout
+    .filter((file) => !/\.d\.[cm]?ts$/.test(file))
+    .map((file) => `build/${file.slice(root.length).replace(/\.ts$/, ".js")}`);
 }

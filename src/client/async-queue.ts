@@ -4,7 +4,7 @@ interface Waiting<T> {
 }
 
 /** A queue of values for a `for await` loop: values that arrive between two iterations are kept. */
-export class Inbox<T> implements AsyncIterableIterator<T>, AsyncDisposable {
+export class AsyncQueue<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   readonly #items: T[] = [];
   readonly #stop: () => void | Promise<void>;
   #waiting: Waiting<T> | null = null;

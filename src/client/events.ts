@@ -1,6 +1,6 @@
 /** Watches and session states as `for await` loops. */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { Inbox } from "./async-queue.ts";
+import { AsyncQueue } from "./async-queue.ts";
 import { ConnectionLoss, errorFor } from "./errors.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
 
@@ -22,7 +22,7 @@ export function watchEvents(
   zk: Client,
   path: string,
   { recursive = false, signal }: WatchOptions,
-): Inbox<WatchedEvent> {
+): AsyncQueue<WatchedEvent> {
   const watcher: Watcher = (event) => {
     if (event.type !== "None") inbox.push(event);
     else inbox.end(event.state === "Closed" ? undefined : endOf(event.state));
@@ -42,7 +42,7 @@ export function watchEvents(
     // A lost connection or a missing watch has the same effect, so errors are ignored.
     if (isSet) await zk.removeWatches(path, "any", watcher).catch(() => {});
   };
-  const inbox = new Inbox<WatchedEvent>(stop);
+  const inbox = new AsyncQueue<WatchedEvent>(stop);
   if (signal?.aborted === true) abort();
   else signal?.addEventListener("abort", abort, { once: true });
   const set = (): Promise<void> =>
@@ -60,9 +60,9 @@ export function watchEvents(
 const LOOK_AGAIN: WatchedEvent = { type: "None", state: "SyncConnected", path: null };
 
 /** The states of a session, from the current to the last one. See `ZooKeeper.states`. */
-export function sessionStates(zk: Pick<Client, "onState">, current: SessionState): Inbox<SessionState> {
+export function sessionStates(zk: Pick<Client, "onState">, current: SessionState): AsyncQueue<SessionState> {
   const stop = zk.onState((state) => tell(state));
-  const inbox = new Inbox<SessionState>(() => void stop());
+  const inbox = new AsyncQueue<SessionState>(() => void stop());
   const tell = (state: SessionState): void => {
     inbox.push(state);
     if (state !== "Expired" && state !== "AuthFailed" && state !== "Closed") return;

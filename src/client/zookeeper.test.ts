@@ -10,7 +10,7 @@ import {
   data,
   eventFrame,
   replyFrame,
-  type ScriptedWorld,
+  type ScriptedClientWorld,
   SESSION,
   STAT,
 } from "../testing/support/scripted-client-world.ts";
@@ -125,7 +125,7 @@ describe("requests and replies", () => {
 
 describe("watches", () => {
   /** Sets one watch of each one-shot kind and confirms them. */
-  function watching(world: ScriptedWorld, seen: string[]): void {
+  function watching(world: ScriptedClientWorld, seen: string[]): void {
     const tell = (name: string) => (event: WatchedEvent) => seen.push(`${name} ${event.type} ${event.path}`);
     void world.zk.getData("/data", tell("data"));
     void world.zk.exists("/exist", tell("exist"));

@@ -26,8 +26,15 @@ import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { Sockets } from "./net/sockets.ts";
-import type { RunningServer } from "./running-server.ts";
 import { transportsFor } from "./transports.ts";
+
+/** A server that runs in this process. */
+export interface RunningServer {
+  /** Starts a clean shutdown; `ended` resolves when it is complete. */
+  stop(): void;
+  /** Exit code: 0 after `stop`. */
+  readonly ended: Promise<number>;
+}
 
 /**
  * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would fill V8's young

@@ -1,13 +1,12 @@
 /** `zoetrope/server`: runs a server in this process, configured by a zoo.cfg. */
 import type { Reporter } from "../common/io/environment.ts";
 import { loadConfig, prepareDirectories } from "./config/load-config.ts";
-import type { RunningServer } from "./running-server.ts";
-import { runServer } from "./server-host.ts";
+import { type RunningServer, runServer } from "./server-host.ts";
 
 export type { Report, Reporter } from "../common/io/environment.ts";
 export { ConfigError } from "../server/config/config.ts";
 export { StartError } from "./config/load-config.ts";
-export type { RunningServer } from "./running-server.ts";
+export type { RunningServer } from "./server-host.ts";
 
 /**
  * Resolves when the server is starting. It serves clients when it has read its data and, in an ensemble, found a

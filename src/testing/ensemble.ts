@@ -16,15 +16,31 @@ import type { ClientInputs, ClientWorld } from "../client/io.ts";
 import { registerWorld } from "../client/world-registry.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
-import { type Duration, milliseconds } from "./duration.ts";
 import { CLIENT_PORT, memberConfig } from "./ensemble-config.ts";
-import { PassingClock } from "./host/auto-advancing-clock.ts";
+import { AutoAdvancingClock } from "./host/auto-advancing-clock.ts";
 import type { FakeDisk } from "./host/fake-disk.ts";
 import { SimEnsemble } from "./host/sim-ensemble.ts";
 import type { SimServer } from "./host/sim-server.ts";
 import { type Gateway, openGateways } from "./system/ports.ts";
 import { everyMoment } from "./system/real-time.ts";
 import { fillTree, readTree, type Tree } from "./tree.ts";
+
+// Parses durations in a readable form.
+
+const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
+
+/** Milliseconds, or a number with a unit: "250 ms", "30 s", "5 min", "1 h". */
+export type Duration = number | `${number} ${"ms" | "s" | "min" | "h"}` | `${number}${"ms" | "s" | "min" | "h"}`;
+
+/** @throws RangeError if it is not one */
+export function milliseconds(duration: Duration): number {
+  const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(String(duration));
+  const unit = match?.[2] === "" ? 1 : UNITS[match?.[2] ?? ""];
+  if (match === null || unit === undefined) {
+    throw new RangeError(`A duration is milliseconds, or like "250 ms", "30 s", "5 min", "1 h"; not "${duration}".`);
+  }
+  return Number(match[1]) * unit;
+}
 
 export interface EnsembleOptions {
   /** Number of voters. Default 1. */
@@ -70,7 +86,7 @@ export class TestEnsemble implements AsyncDisposable {
   /** `host:port,host:port` for `connect` of this package, and with `ports` for all other clients. */
   readonly connectString: string;
   readonly seed: number;
-  readonly #clock: PassingClock;
+  readonly #clock: AutoAdvancingClock;
   readonly #sim: SimEnsemble;
   readonly #slownessMs = new Map<number, number>();
   readonly #release: () => void;
@@ -111,7 +127,7 @@ export class TestEnsemble implements AsyncDisposable {
   private constructor(options: EnsembleOptions, gateways: readonly Gateway[]) {
     const { servers: voters = 1, observers = 0, seed = 1, config = "" } = options;
     const clients = new Set<ClientInputs>();
-    const clock = new PassingClock(() => {
+    const clock = new AutoAdvancingClock(() => {
       for (const client of clients) if (client.pending > 0) return true;
       return false;
     });

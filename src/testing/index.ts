@@ -1,5 +1,5 @@
 /** `zoetrope/testing`: a ZooKeeper ensemble inside a test. */
-export type { Duration } from "./duration.ts";
+export type { Duration } from "./ensemble.ts";
 export {
   type EnsembleOptions,
   type EnsembleSnapshot,

@@ -5,8 +5,7 @@ import { join, relative } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeAliases } from "../../scripts/package/aliases.ts";
-import { writeClientPackage } from "../../scripts/package/client.ts";
-import { modulesOf } from "../../scripts/package/modules.ts";
+import { modulesOf, writeClientPackage } from "../../scripts/package/client.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const ROOT = inCheckout(".");

@@ -17,7 +17,7 @@ import { HttpService } from "../../src/host/http/http-service.ts";
 import { LiveContext } from "../../src/host/tls/live-context.ts";
 import { transportsFor } from "../../src/host/transports.ts";
 import { parseConfig } from "../../src/server/config/config.ts";
-import { repeatable } from "../../src/testing/host/cryptography.ts";
+import { simCryptography } from "../../src/testing/host/sim-cryptography.ts";
 
 const HOST = "127.0.0.1";
 const BAD_RECORD = Buffer.concat([Buffer.from("1703030020", "hex"), Buffer.alloc(32)]);
@@ -63,7 +63,7 @@ function transport(port: ListenPort, settings: Settings, log: string[] = []) {
   const transports = transportsFor(
     config,
     () => config.servers,
-    repeatable,
+    simCryptography,
     ({ message }) => log.push(message),
   );
   onTestFinished(() => transports.close());

@@ -8,7 +8,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 import type { ChartUnderTest, Setting } from "./charts-under-test.ts";
-import { ChartSteps, pairOf, shortestWays } from "./pair-graph.ts";
+import { PairGraph, pairOf, shortestWays } from "./pair-graph.ts";
 import { brief, Run } from "./replay.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
@@ -77,7 +77,7 @@ class Coverer {
   readonly #stopAtFirst: boolean;
   readonly #repetitions: Repetitions;
   readonly #single: boolean;
-  readonly #steps: ChartSteps;
+  readonly #steps: PairGraph;
   readonly #impossible: Readonly<Record<string, string>>;
   readonly #places = new Map<string, Place>();
   readonly #queue: Place[] = [];
@@ -98,7 +98,7 @@ class Coverer {
     this.#stopAtFirst = stopAtFirst;
     this.#repetitions = repetitions;
     this.#single = single;
-    this.#steps = new ChartSteps(machine, setting.input, covered.coverage);
+    this.#steps = new PairGraph(machine, setting.input, covered.coverage);
     this.#impossible = UNREACHABLE[machine.id] ?? {};
   }
 

@@ -44,7 +44,7 @@ export interface ChartStep extends Step<AnyStateMachine> {
 }
 
 /** The steps of a chart from its initial state. Each is computed once, because most paths begin like others. */
-export class ChartSteps {
+export class PairGraph {
   readonly machine: AnyStateMachine;
   readonly coverage: ChartCoverage;
   readonly first: Step<AnyStateMachine>;

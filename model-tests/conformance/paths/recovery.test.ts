@@ -8,7 +8,7 @@ import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { RecoveryContext } from "../../../spec/storage/recovery-setup.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
-import { ChartSteps } from "./pair-graph.ts";
+import { PairGraph } from "./pair-graph.ts";
 import { type Reference, Run } from "./replay.ts";
 import { type DiskStory, RecoveryRig } from "./rigs/recovery-rig.ts";
 
@@ -56,7 +56,7 @@ function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mis
   paths++;
   const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
   const input = { truncateTo, epochFiles, autoCreate, trustEmptySnapshot };
-  const run = new Run(new ChartSteps(recoveryMachine, input, coverage), new RecoveryRig(story), pairs);
+  const run = new Run(new PairGraph(recoveryMachine, input, coverage), new RecoveryRig(story), pairs);
   let { mismatch } = run.start();
   for (let steps = 0; ; steps++) {
     const wanted = next(story, run.chart);

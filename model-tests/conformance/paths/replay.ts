@@ -6,7 +6,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { Step } from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
-import { type ChartSteps, pairOf, START } from "./pair-graph.ts";
+import { type PairGraph, pairOf, START } from "./pair-graph.ts";
 
 export interface ObservedStep {
   readonly event: EventObject;
@@ -72,7 +72,7 @@ export interface ChartEffect {
 /** The production chart, executed beside the real object. */
 export class Reference {
   snapshot: AnyMachineSnapshot;
-  readonly #steps: ChartSteps;
+  readonly #steps: PairGraph;
   #configuration: Configuration;
   readonly #armed = new Set<string>();
   /** Effects of the last step. */
@@ -80,7 +80,7 @@ export class Reference {
   timers: string[] = [];
   label = START;
 
-  constructor(steps: ChartSteps) {
+  constructor(steps: PairGraph) {
     this.#steps = steps;
     this.snapshot = steps.first.snapshot as AnyMachineSnapshot;
     this.#configuration = compileHotTable(steps.machine).of(this.snapshot);
@@ -158,7 +158,7 @@ export class Run {
    * @param steps of the chart to compare with: production's, or a faulty variant of it
    * @param pairs receives the pairs of consecutive transitions
    */
-  constructor(steps: ChartSteps, rig: Rig, pairs: Set<string>) {
+  constructor(steps: PairGraph, rig: Rig, pairs: Set<string>) {
     this.chart = new Reference(steps);
     this.rig = rig;
     this.#pairs = pairs;

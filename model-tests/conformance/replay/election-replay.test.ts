@@ -1,12 +1,12 @@
 /** Compares MC4 with real election roles step by step. */
 import { describe, expect, test, vi } from "vitest";
+import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { ELECTION_CHECKS } from "../../models/election/election-checks.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import { ELECTION_MUTANTS } from "../../mutants/election-mutants.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { replayFile, replayLines, shows } from "./replay-file.ts";
-import { randomTrace } from "./walk.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 10);

@@ -1,11 +1,11 @@
 /** Elections and Zab together on real servers that elect with real votes. */
 import { describe, expect, test, vi } from "vitest";
+import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { BOTH, BREAK, CRASH, CRASH_AGAIN, LATE_WINNER, START } from "../../models/joined/joined-checks.ts";
 import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
 import { JOINED_MUTANTS } from "../../mutants/joined-mutants.ts";
 import { replayJoined } from "./replay-file.ts";
-import { randomTrace } from "./walk.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 2);

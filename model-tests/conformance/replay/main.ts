@@ -3,8 +3,8 @@
 import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
 import { readJsonFile } from "../../../src/cli/json-files.ts";
 import { ReplayFile } from "../../checker/replay-file.schema.ts";
-import { ReplayError } from "./replay-error.ts";
 import { replayFile, replayLines, shows } from "./replay-file.ts";
+import { ReplayError } from "./zab-replay.ts";
 
 const command = commandLine(
   "npm run tool -- replay",

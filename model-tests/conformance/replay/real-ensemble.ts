@@ -1,6 +1,6 @@
 /** Real servers and the links between them, which deliver packets one at a time on request. */
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
-import { type Parcel, RealLink, type Way } from "./real-link.ts";
+import { type LinkDirection, type Parcel, RealLink } from "./real-link.ts";
 import { QUORUM_PORT, RealMember } from "./real-member.ts";
 
 export interface RealEnsembleOptions {
@@ -168,7 +168,7 @@ export class RealEnsemble {
     );
   }
 
-  #wayOf(server: number, socket: number): Way | undefined {
+  #wayOf(server: number, socket: number): LinkDirection | undefined {
     for (const link of this.links) {
       // After a restart, a server reuses socket numbers.
       if (link.learner === server && link.learnerSocket === socket && link.learnerOpen) {

@@ -19,7 +19,7 @@ export interface Parcel {
 }
 
 /** One direction of a link: takes bytes and returns packets. */
-export class Way {
+export class LinkDirection {
   readonly underWay: Parcel[] = [];
   readonly #decoder = new QuorumPacketDecoder();
   readonly #pings: boolean;
@@ -75,15 +75,15 @@ export class RealLink {
   readonly leader: number;
   readonly learnerSocket: number;
   readonly leaderSocket: number;
-  readonly up: Way;
-  readonly down: Way;
+  readonly up: LinkDirection;
+  readonly down: LinkDirection;
   /** The state of each side as its server sees it. */
   learnerOpen = true;
   leaderOpen = true;
 
   constructor(learner: number, leader: number, learnerSocket: number, leaderSocket: number, pings: boolean) {
-    this.up = new Way(pings);
-    this.down = new Way(pings);
+    this.up = new LinkDirection(pings);
+    this.down = new LinkDirection(pings);
     this.learner = learner;
     this.leader = leader;
     this.learnerSocket = learnerSocket;

@@ -14,7 +14,7 @@ import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persist
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
-import { type Line, LoneServer } from "../paths/rigs/isolated-server.ts";
+import { IsolatedServer, type Line } from "../paths/rigs/isolated-server.ts";
 
 const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
@@ -24,7 +24,7 @@ export class RealMember {
   readonly id: number;
   readonly #servers: number;
   readonly #config: readonly string[];
-  #lone: LoneServer;
+  #lone: IsolatedServer;
   /** Election channels by the other server's id. */
   readonly #channels = new Map<number, number>();
   /** The connection to a leader that it has requested. */
@@ -40,7 +40,7 @@ export class RealMember {
     this.#lone = this.#started(disk);
   }
 
-  get world(): LoneServer {
+  get world(): IsolatedServer {
     return this.#lone;
   }
 
@@ -112,10 +112,10 @@ export class RealMember {
     this.#lone = this.#started(disk);
   }
 
-  #started(disk: FakeDisk): LoneServer {
+  #started(disk: FakeDisk): IsolatedServer {
     this.exited = false;
     this.#durable = { answered: -1, extent: null };
-    const lone = new LoneServer(this.id, this.#config, disk);
+    const lone = new IsolatedServer(this.id, this.#config, disk);
     this.#lone = lone;
     lone.input({ type: "STARTED" });
     this.look();
@@ -146,7 +146,7 @@ export class RealMember {
     }
   }
 
-  input(input: Parameters<LoneServer["input"]>[0]): void {
+  input(input: Parameters<IsolatedServer["input"]>[0]): void {
     this.#lone.input(input);
     this.look();
   }

@@ -9,9 +9,8 @@ import type { JoinedModel } from "../../models/joined/joined-model.ts";
 import type { SessionModel } from "../../models/sessions/session-model.ts";
 import { CHECKS, MUTANTS } from "../../suite/checks.ts";
 import { ElectionReplay } from "./election-replay.ts";
-import { ReplayError } from "./replay-error.ts";
 import { SessionReplay } from "./session-replay.ts";
-import { type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
+import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
 export interface Replayed extends ReplayResult {
   readonly name: string;

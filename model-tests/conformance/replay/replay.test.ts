@@ -5,14 +5,13 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../../src/server/replication/packet-link.ts";
+import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { MC1_SLICE, MC2 } from "../../models/zab/zab-checks.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
 import { MUTANTS } from "../../suite/checks.ts";
-import { ReplayError } from "./replay-error.ts";
 import { replayFile, replayLines } from "./replay-file.ts";
-import { randomTrace } from "./walk.ts";
-import { type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
+import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 4);

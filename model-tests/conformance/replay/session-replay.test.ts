@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { decodeJson } from "../../../src/cli/json-files.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
+import { randomTrace } from "../../checker/random-walk.ts";
 import { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type MutantResult, runMutant } from "../../checker/run-mutants.ts";
 import { CLIENT_CHECKS } from "../../models/client-checks.ts";
@@ -9,7 +10,6 @@ import { CLIENTS_GO_ON, type SessionModel } from "../../models/sessions/session-
 import { SESSION_MUTANTS } from "../../mutants/session-mutants.ts";
 import { replayFile, replayLines } from "./replay-file.ts";
 import { SessionReplay } from "./session-replay.ts";
-import { randomTrace } from "./walk.ts";
 import type { ReplayResult } from "./zab-replay.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

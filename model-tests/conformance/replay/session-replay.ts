@@ -9,13 +9,12 @@ import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { Model } from "../../checker/model.ts";
 import type { TraceStep } from "../../checker/trace.ts";
 import { changesOf } from "../../checker/trace-changes.ts";
-import type { ServerView } from "../../models/sessions/server-part.ts";
+import type { ServerView } from "../../models/sessions/server-core.ts";
 import type { SessionModel } from "../../models/sessions/session-model.ts";
 import { kindOf } from "../../models/sessions/world.ts";
 import type { LogEntry, SessionState, Wire } from "../../models/sessions/world-state.ts";
-import { ReplayError } from "./replay-error.ts";
-import { operationOf, RealSessions, type RealWire } from "./session-world.ts";
-import type { ReplayedStep, ReplayResult } from "./zab-replay.ts";
+import { operationOf, RealSessions, type RealWire } from "./real-sessions.ts";
+import { ReplayError, type ReplayedStep, type ReplayResult } from "./zab-replay.ts";
 
 /** Upper limit for the events within one step; more indicate a difference. */
 const MOST_MOVES = 200;

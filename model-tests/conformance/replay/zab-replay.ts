@@ -25,6 +25,11 @@ import type { RealLink } from "./real-link.ts";
 import { isLogCut, isLogWrite, type RealMember } from "./real-member.ts";
 import { channelsOf, differences } from "./zab-differences.ts";
 
+/** A file or a trace that cannot be replayed. */
+export class ReplayError extends Error {
+  override readonly name = "ReplayError";
+}
+
 export interface ReplayedStep {
   readonly text: string;
   /** The changes of the model's step. */

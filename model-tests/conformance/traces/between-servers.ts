@@ -16,7 +16,7 @@ interface Received {
   readonly lines: number[];
 }
 
-export class Crossing {
+export class CrossServerCheck {
   readonly #traced = new Set<number>();
   readonly #sent = new Map<string, Set<number>>();
   readonly #received = new Map<string, Received>();

@@ -3,7 +3,7 @@
 import { decodeJson } from "../../../src/cli/json-files.ts";
 import { FileFormatError } from "../../../src/common/errors.ts";
 import { TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
-import { Crossing } from "./between-servers.ts";
+import { CrossServerCheck } from "./between-servers.ts";
 import { ReplayCoverage } from "./chart-replay.ts";
 import { Life } from "./life.ts";
 import { TraceRefused, type Violation } from "./violation.ts";
@@ -25,7 +25,7 @@ export interface TraceVerdict {
 }
 
 export function checkTraces(sources: Iterable<TraceSource>, coverage = new ReplayCoverage()): TraceVerdict {
-  const crossing = new Crossing();
+  const crossing = new CrossServerCheck();
   const counts = { lines: 0, servers: 0, lives: 0 };
   try {
     coverage.during(() => {
@@ -41,7 +41,7 @@ export function checkTraces(sources: Iterable<TraceSource>, coverage = new Repla
 
 function checkServer(
   { file, lines }: TraceSource,
-  crossing: Crossing,
+  crossing: CrossServerCheck,
   coverage: ReplayCoverage,
   counts: { lines: number; servers: number; lives: number },
 ): void {

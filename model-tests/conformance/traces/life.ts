@@ -2,12 +2,10 @@
  * Replays one life of one server: the charts are driven by the recorded events and must enter the recorded states, and
  * everything between their steps must be allowed in the present states. links.ts checks the packets.
  */
-import type { QuorumConfig } from "../../../spec/quorum.ts";
-import { commitPoint, isVoter, votersOf } from "../../../spec/quorum.ts";
-import { formatZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
+import { commitPoint, isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
+import { epochOf, formatZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TracedEvent, TraceHeader, TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
-import type { Crossing } from "./between-servers.ts";
-import { carried } from "./carried.ts";
+import type { CrossServerCheck } from "./between-servers.ts";
 import { Causes, effected, factOf, neededBy } from "./causes.ts";
 import { type AskedEffect, ChartReplay, type ReplayCoverage } from "./chart-replay.ts";
 import { DiskAnswers } from "./disk-answers.ts";
@@ -32,7 +30,7 @@ export class Life implements Surroundings {
   /** As of the last MEMBERSHIP_CHANGED. */
   quorum: QuorumConfig;
   readonly disk: Durable;
-  readonly crossing: Crossing;
+  readonly crossing: CrossServerCheck;
   readonly #header: TraceHeader;
   readonly #answers: DiskAnswers;
   readonly #coverage: ReplayCoverage;
@@ -52,7 +50,7 @@ export class Life implements Surroundings {
   file: string;
   line: number;
 
-  constructor(header: TraceHeader, file: string, line: number, coverage: ReplayCoverage, crossing: Crossing) {
+  constructor(header: TraceHeader, file: string, line: number, coverage: ReplayCoverage, crossing: CrossServerCheck) {
     this.#header = header;
     this.self = header.self as ServerId;
     this.quorum = header.quorum as unknown as QuorumConfig;
@@ -441,4 +439,27 @@ function describe(line: TraceLine): string {
 function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-handler" | null {
   if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;
+}
+
+/** The data that an event has from the packet or fact that caused it. */
+export function carried(event: string, zxid: number): readonly [name: string, value: number | undefined] {
+  switch (event) {
+    case "LEADERINFO":
+    case "NEWLEADER":
+      return ["epoch", epochOf(zxid as Zxid)];
+    case "FOLLOWERINFO":
+    case "OBSERVERINFO":
+      return ["acceptedEpoch", epochOf(zxid as Zxid)];
+    case "DIFF":
+    case "TRUNC":
+    case "SNAP":
+    case "ACK":
+      return ["zxid", zxid];
+    case "ACKEPOCH":
+      return ["lastZxid", zxid];
+    case "LOG_APPENDED":
+      return ["upTo", zxid];
+    default:
+      return ["zxid", undefined];
+  }
 }

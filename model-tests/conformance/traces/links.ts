@@ -3,7 +3,7 @@
  */
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { counterOf, formatZxid, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Crossing } from "./between-servers.ts";
+import type { CrossServerCheck } from "./between-servers.ts";
 import type { AskedEffect, ChartReplay } from "./chart-replay.ts";
 import type { Durable, Refuse } from "./durable.ts";
 
@@ -12,7 +12,7 @@ export interface Surroundings {
   readonly self: ServerId;
   readonly quorum: QuorumConfig;
   readonly disk: Durable;
-  readonly crossing: Crossing;
+  readonly crossing: CrossServerCheck;
   readonly peer: ChartReplay;
   readonly file: string;
   readonly line: number;

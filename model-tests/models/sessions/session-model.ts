@@ -12,7 +12,7 @@ import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import { always, type Model, type StateProperty } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
-import { OPERATIONS, type Operation } from "./client-part.ts";
+import { OPERATIONS, type Operation } from "./client-core.ts";
 import { PRODUCTION_SESSIONS, type SessionRules } from "./session-rules.ts";
 import { HANDSHAKE, OTHER_SESSION, SessionWorld, TIMEOUT_TICKS } from "./world.ts";
 import {

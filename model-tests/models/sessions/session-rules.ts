@@ -4,9 +4,9 @@
 
 import type { ServingConfig } from "../../../src/server/requests/serving-options.ts";
 import { Database } from "../../../src/server/tree/database.ts";
-import type { Send } from "./client-part.ts";
-import { type MakeTracker, productionTracker } from "./leader-part.ts";
-import type { Hand, ServerOutput } from "./server-part.ts";
+import type { Send } from "./client-core.ts";
+import { type MakeTracker, productionTracker } from "./leader-core.ts";
+import type { Hand, ServerOutput } from "./server-core.ts";
 
 export interface SessionRules {
   /** Settings of all servers that differ from `CONFIG`. */

@@ -2,10 +2,10 @@
 
 import type { LoggedTxn } from "../../../spec/invariants/session.invariants.ts";
 import type { WatchKind } from "../../../src/client/watches.ts";
-import type { ClientEvent } from "./client-part.ts";
-import type { LeaderEvent } from "./leader-part.ts";
+import type { ClientEvent } from "./client-core.ts";
+import type { LeaderEvent } from "./leader-core.ts";
 import type { PartState } from "./replayed-part.ts";
-import type { PlainRequest, ServerEvent } from "./server-part.ts";
+import type { PlainRequest, ServerEvent } from "./server-core.ts";
 
 /** A TCP connection between a client and a server, FIFO in both directions. */
 export interface Wire {

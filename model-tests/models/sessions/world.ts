@@ -18,8 +18,8 @@ import {
   OPERATIONS,
   type Operation,
   SESSION_TIMEOUT_MS,
-} from "./client-part.ts";
-import { LeaderCore, type LeaderEvent, type LeaderOutput, TICK_MS, txnOf } from "./leader-part.ts";
+} from "./client-core.ts";
+import { LeaderCore, type LeaderEvent, type LeaderOutput, TICK_MS, txnOf } from "./leader-core.ts";
 import { ReplayedPart } from "./replayed-part.ts";
 import {
   FIRST_EPOCH,
@@ -28,7 +28,7 @@ import {
   type ServerEvent,
   type ServerOutput,
   type ServerView,
-} from "./server-part.ts";
+} from "./server-core.ts";
 import { isConnectRequest, patched, SESSION_AT, type SessionRules } from "./session-rules.ts";
 import {
   type ClientState,

@@ -4,7 +4,7 @@
  * transit.
  */
 
-import { SYNC_INVARIANTS, type SyncWorld } from "../../../spec/invariants/leadership.invariants.ts";
+import { SYNC_INVARIANTS, type SyncWorld } from "../../../spec/invariants/sync.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { LeadershipProof, type PingedLink } from "../../../src/server/replication/leader/leadership-proof.ts";

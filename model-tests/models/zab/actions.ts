@@ -18,7 +18,7 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "./layout.ts";
-import type { QuietTakes } from "./partial-order-reduction.ts";
+import type { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { SLOTS, type Slot } from "./server/outputs.ts";
 import type { LearnerEvents, ServerInfo, ZabWorld } from "./world.ts";
 
@@ -26,7 +26,7 @@ export class ZabActions implements ElectionSteps {
   readonly #world: ZabWorld;
   readonly #bounds: ZabBounds;
   readonly #at: ZabLayout;
-  readonly #quiet: QuietTakes | null;
+  readonly #quiet: PartialOrderReduction | null;
   readonly #elections: Elections;
   readonly #next: Words;
   // Ids of events without data from the state, created once.
@@ -54,7 +54,7 @@ export class ZabActions implements ElectionSteps {
   #emit: EmitSuccessor = () => {};
 
   /** `quiet`: packets that learners receive at once; null: every delivery is a separate step. */
-  constructor(world: ZabWorld, bounds: ZabBounds, quiet: QuietTakes | null, elections: Elections) {
+  constructor(world: ZabWorld, bounds: ZabBounds, quiet: PartialOrderReduction | null, elections: Elections) {
     this.#quiet = quiet;
     this.#elections = elections;
     this.#world = world;

@@ -1,18 +1,25 @@
 /** The common parts of all models of an ensemble: the servers, their possible steps, and the view for properties. */
 
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
-import type { Words } from "../../checker/model.ts";
+import type { EmitSuccessor, Words } from "../../checker/model.ts";
 import { AbstractStates, UNKNOWN, type ZabProperties, type ZabState } from "./abstract.ts";
 import { ZabActions } from "./actions.ts";
 import type { Elections } from "./elections.ts";
 import { ghostWith } from "./ghost.ts";
-import { budgetOf, type ZabBounds, ZabLayout } from "./layout.ts";
+import {
+  ACTION_KINDS,
+  type ActionKind,
+  budgetOf,
+  kindOfAction,
+  serverOfAction,
+  type ZabBounds,
+  ZabLayout,
+} from "./layout.ts";
 import { NO_LINKS } from "./links.ts";
-import { QuietTakes } from "./partial-order-reduction.ts";
+import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { changeTo } from "./server/configurations.ts";
 import type { ZabParts } from "./server/member.ts";
 import { diskWith, WIPED_DISK } from "./server/model-disk.ts";
-import { broughtUp } from "./serving-start-state.ts";
 import { ZabWorld } from "./world.ts";
 
 export interface EnsembleOptions {
@@ -38,7 +45,7 @@ export class Ensemble {
     this.world = new ZabWorld(bounds, parts, this.at, elections, width);
     const { ghosts, quorum } = this.world;
     this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) => ghosts.snapshots.get(ghost));
-    const quiet = everyTake ? null : new QuietTakes(this.world, this.states);
+    const quiet = everyTake ? null : new PartialOrderReduction(this.world, this.states);
     this.actions = new ZabActions(this.world, bounds, quiet, elections);
   }
 
@@ -66,7 +73,7 @@ export class Ensemble {
   /** Brings some servers to the broadcast phase if the bounds require it. `taken` receives the steps. */
   bringUp(words: Words, taken: (words: Words, action: number) => void = () => {}): void {
     if (this.#bounds.serving === 0) return;
-    broughtUp(words, this.#bounds, (state, emit) => this.actions.successors(state, emit), taken);
+    servingStartState(words, this.#bounds, (state, emit) => this.actions.successors(state, emit), taken);
   }
 
   read<State extends ZabState>(words: Words, state: State): State {
@@ -76,5 +83,55 @@ export class Ensemble {
     state.judgement = UNKNOWN;
     state.words = words;
     return state;
+  }
+}
+
+// Computes an initial state in which the first server leads, others follow it, and nothing is in transit.
+
+/** Steps that follow without a fault once a server leads. */
+const ON_ITS_WAY: readonly ActionKind[] = [
+  "connect",
+  "log synced",
+  "epoch written",
+  "log truncated",
+  "snapshot step",
+  "leader takes",
+  "learner takes",
+  "hear",
+  "wait's end",
+];
+
+const LEADER = 0;
+
+/**
+ * Executes the model from the state in `words`: an election, the followers that join, and all further steps until none
+ * is left.
+ */
+export function servingStartState(
+  words: Words,
+  { serving }: ZabBounds,
+  successors: (words: Words, emit: EmitSuccessor) => void,
+  taken: (words: Words, action: number) => void,
+): void {
+  let elected = false;
+  const isWanted = (action: number): boolean => {
+    const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
+    // The first one is by the servers with the lowest numbers.
+    if (kind === "elect") return !elected && serverOfAction(action) === LEADER;
+    if (kind === "join") return serverOfAction(action) < serving;
+    return ON_ITS_WAY.includes(kind);
+  };
+  const next = new Int32Array(words.length);
+  for (;;) {
+    let found = -1;
+    successors(words, (successor, action) => {
+      if (found !== -1 || !isWanted(action)) return;
+      found = action;
+      if (ACTION_KINDS[kindOfAction(action)] === "elect") elected = true;
+      next.set(successor);
+    });
+    if (found === -1) return;
+    words.set(next);
+    taken(words, found);
   }
 }

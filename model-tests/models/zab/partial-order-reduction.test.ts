@@ -5,7 +5,7 @@ import { ZabState } from "./abstract.ts";
 import { Ensemble } from "./ensemble.ts";
 import type { ZabBounds } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
-import { QuietTakes } from "./partial-order-reduction.ts";
+import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { PRODUCTION } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
 import { ONE_CRASH } from "./zab-checks.ts";
@@ -22,7 +22,7 @@ vi.setConfig({ testTimeout: 120_000 });
  */
 function compareSearches(
   bounds: ZabBounds,
-  rules: new (...of: ConstructorParameters<typeof QuietTakes>) => QuietTakes,
+  rules: new (...of: ConstructorParameters<typeof PartialOrderReduction>) => PartialOrderReduction,
 ) {
   const elections = new Oracle(bounds);
   const ensemble = new Ensemble({ bounds, parts: PRODUCTION, properties: ALL_PROPERTIES, everyTake: true, elections });
@@ -75,13 +75,13 @@ test.for([
   ["a crash", { ...ONE_CRASH }],
   ["a cut link", { ...ONE_CRASH, crashes: 0, breaks: 1 }],
 ] as const)("the search without the reduction finds no other states: %s", ([, bounds]) => {
-  const { states, reduced, missing } = compareSearches(bounds, QuietTakes);
+  const { states, reduced, missing } = compareSearches(bounds, PartialOrderReduction);
   expect(missing).toBe(0);
   expect(reduced).toBeLessThan(states * 0.6);
 });
 
 /** Wrongly ignores acks that still count when their connection ends. */
-class Hasty extends QuietTakes {
+class Hasty extends PartialOrderReduction {
   override isOver(): boolean {
     return true;
   }

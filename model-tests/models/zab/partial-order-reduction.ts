@@ -27,7 +27,7 @@ import type { QuietSteps, ServerInfo, ZabWorld } from "./world.ts";
 const NO = 0;
 const YES = 1;
 
-export class QuietTakes implements QuietSteps {
+export class PartialOrderReduction implements QuietSteps {
   readonly #world: ZabWorld;
   readonly #states: AbstractStates;
   readonly #known = new PairMemo();

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { connect } from "../../client/index.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { TestEnsemble } from "../../testing/index.ts";
-import { connected, type ScriptedReply, ScriptedWorld } from "../../testing/support/scripted-client-world.ts";
+import { connected, ScriptedClientWorld, type ScriptedReply } from "../../testing/support/scripted-client-world.ts";
 import { complete } from "./completion.ts";
 
 const COMMANDS = ["create", "get", "getAcl", "ls"];
@@ -59,6 +59,6 @@ test("the children of a large node are not all listed", async () => {
 
 test("a missing node has no completions", async () => {
   expect((await completed("ls /none/x", { err: ErrorCode.NONODE })).candidates).toEqual([]);
-  const offline = new ScriptedWorld("a:1");
+  const offline = new ScriptedClientWorld("a:1");
   expect(await complete("ls /a", COMMANDS, offline.zk)).toEqual([[], "/a"]);
 });

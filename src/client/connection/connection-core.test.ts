@@ -11,7 +11,7 @@ import {
   outcomes,
   PASSWORD,
   replyFrame,
-  ScriptedWorld,
+  ScriptedClientWorld,
   SESSION,
   STAT,
 } from "../../testing/support/scripted-client-world.ts";
@@ -23,14 +23,14 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 describe("a new list of servers", () => {
   test("if the present server is in the list, the connection remains", () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     world.serve();
     world.zk.updateServerList("c:3,a:1");
     expect([world.zk.state, world.zk.server]).toEqual(["connected", "a:1"]);
   });
 
   test("if the present server is not in the list, the session continues on another one, and pending requests are lost", async () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     world.serve();
     const list = outcomes(world.zk.exists("/x"));
     world.endTurn();
@@ -43,7 +43,7 @@ describe("a new list of servers", () => {
   });
 
   test("the chroot remains", () => {
-    const world = new ScriptedWorld("a:1/app");
+    const world = new ScriptedClientWorld("a:1/app");
     world.zk.updateServerList("b:2");
     world.zk.updateServerList("b:2/app");
     expect(() => world.zk.updateServerList("b:2/other")).toThrow('cannot change from "/app" to "/other"');
@@ -53,7 +53,7 @@ describe("a new list of servers", () => {
 
 describe("opening a session", () => {
   test("the first connection requests a new session and uses the granted timeout", () => {
-    const world = new ScriptedWorld("a:1", { timeoutMs: 9000 });
+    const world = new ScriptedClientWorld("a:1", { timeoutMs: 9000 });
     const request = world.serve({ timeOut: 6000 });
     expect(request).toMatchObject({ sessionId: 0n, timeOut: 9000, lastZxidSeen: 0, readOnly: false });
     expect(world.zk.state).toBe("connected");
@@ -64,7 +64,7 @@ describe("opening a session", () => {
   });
 
   test("requests made before there is a connection are sent after the handshake, in one write", async () => {
-    const world = new ScriptedWorld("a:1");
+    const world = new ScriptedClientWorld("a:1");
     const [first, second] = [world.zk.getData("/x"), world.zk.create("/y", "why")];
     world.endTurn();
     world.serve();
@@ -78,7 +78,7 @@ describe("opening a session", () => {
   });
 
   test("requests wait until every server was tried, then all fail in order", async () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     const list = outcomes(world.zk.exists("/x"), world.zk.exists("/y"));
     world.refuse();
     await turn();
@@ -96,7 +96,7 @@ describe("opening a session", () => {
   test.each([false, true])(
     "after a lost connection, requests wait for another full round (read-only: %s)",
     async (readOnly) => {
-      const world = new ScriptedWorld("a:1,b:2", { readOnly });
+      const world = new ScriptedClientWorld("a:1,b:2", { readOnly });
       world.serve({ readOnly });
       world.disconnect("ECONNRESET");
       const list = outcomes(world.zk.exists("/x"));
@@ -112,7 +112,7 @@ describe("opening a session", () => {
   );
 
   test("a server that does not answer gets an equal share of T", () => {
-    const world = new ScriptedWorld("a:1,b:2,c:3", { timeoutMs: 30_000 });
+    const world = new ScriptedClientWorld("a:1,b:2,c:3", { timeoutMs: 30_000 });
     world.accept();
     world.advance(9_999);
     expect(world.socket.server).toBe("a:1");
@@ -122,7 +122,7 @@ describe("opening a session", () => {
   });
 
   test("the delay between attempts is random and grows up to a limit", () => {
-    const world = new ScriptedWorld("a:1", { backoff: { firstMs: 100, longestMs: 400 } });
+    const world = new ScriptedClientWorld("a:1", { backoff: { firstMs: 100, longestMs: 400 } });
     const delays: number[] = [];
     for (let i = 0; i < 5; i++) {
       world.refuse();
@@ -193,7 +193,7 @@ describe("a connection is lost", () => {
   });
 
   test("an invalid handshake counts as a failed attempt to connect", () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     world.accept();
     world.receive(frame((writer) => writer.int(1)));
     expect(world.zk.state).toBe("disconnected");
@@ -309,7 +309,7 @@ describe("the end of a session", () => {
   });
 
   test("`close` without a connection ends at once", async () => {
-    const world = new ScriptedWorld("a:1");
+    const world = new ScriptedClientWorld("a:1");
     const list = outcomes(world.zk.create("/a"), world.zk.close());
     await turn();
     expect(list).toEqual(["0 ClientClosed", "1 ok"]);
@@ -329,14 +329,14 @@ describe("the end of a session", () => {
 
   test("an existing session can be continued with its id and password", () => {
     const session = { id: 77n as SessionId, password: PASSWORD };
-    const world = new ScriptedWorld("a:1", { session });
+    const world = new ScriptedClientWorld("a:1", { session });
     expect(world.serve({ sessionId: 77n as SessionId })).toMatchObject({ sessionId: 77n, passwd: PASSWORD });
   });
 });
 
 describe("credentials", () => {
   test("are sent before all other requests on each connection", async () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     const added = world.zk.addAuth("digest", "user:secret");
     void world.zk.exists("/x").catch(() => {});
     world.serve();
@@ -355,7 +355,7 @@ describe("credentials", () => {
   });
 
   test("are matched correctly with their answers after a reconnection", async () => {
-    const world = new ScriptedWorld("a:1,b:2");
+    const world = new ScriptedClientWorld("a:1,b:2");
     const lost = outcomes(world.zk.addAuth("digest", "ann:secret"));
     world.serve();
     world.sent();
@@ -385,7 +385,7 @@ describe("credentials", () => {
 
 describe("read-only", () => {
   test("the session id of a read-only server is not sent to the next server", () => {
-    const world = new ScriptedWorld("a:1,b:2", { readOnly: true });
+    const world = new ScriptedClientWorld("a:1,b:2", { readOnly: true });
     expect(world.serve({ readOnly: true, sessionId: 5n as SessionId })).toMatchObject({ readOnly: true });
     expect(world.zk.state).toBe("readOnly");
     expect(world.states).toEqual(["ConnectedReadOnly"]);
@@ -394,7 +394,7 @@ describe("read-only", () => {
   });
 
   test("the client looks for a server that accepts writes, and moves there", async () => {
-    const world = new ScriptedWorld("a:1,b:2,c:3", { readOnly: true, timeoutMs: 30_000 });
+    const world = new ScriptedClientWorld("a:1,b:2,c:3", { readOnly: true, timeoutMs: 30_000 });
     world.serve({ readOnly: true });
     const main = world.socket;
     const ask = (answer: string): void => {
@@ -416,7 +416,7 @@ describe("read-only", () => {
     expect(world.states).toEqual(["ConnectedReadOnly", "Disconnected", "SyncConnected"]);
   });
 
-  function frames({ received }: ScriptedWorld["socket"]): number[] {
+  function frames({ received }: ScriptedClientWorld["socket"]): number[] {
     const xids: number[] = [];
     while (received.next()) xids.push(received.bytes.readInt32BE(received.start));
     return xids;

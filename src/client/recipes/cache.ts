@@ -2,7 +2,7 @@
  * Nodes cached in memory and kept up to date, like Curator's NodeCache and TreeCache. Requires servers of ZooKeeper 3.6
  * or later.
  */
-import { Inbox } from "../async-queue.ts";
+import { AsyncQueue } from "../async-queue.ts";
 import type { DataResult } from "../replies.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import { child, persistently, unlessThere } from "./turn-queue.ts";
@@ -49,7 +49,7 @@ export class TreeCache implements AsyncDisposable {
   readonly #zk: ZooKeeper;
   readonly #root: string;
   readonly #nodes = new Map<string, DataResult>();
-  readonly #listeners = new Set<Inbox<TreeChange>>();
+  readonly #listeners = new Set<AsyncQueue<TreeChange>>();
   readonly #stop = new AbortController();
   readonly #lost = new AbortController();
 
@@ -81,7 +81,7 @@ export class TreeCache implements AsyncDisposable {
 
   /** All changes from now on. Ends when the cache is closed; throws the error that ended the session. */
   changes(): AsyncIterableIterator<TreeChange> & AsyncDisposable {
-    const inbox: Inbox<TreeChange> = new Inbox(() => void this.#listeners.delete(inbox));
+    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(() => void this.#listeners.delete(inbox));
     this.#listeners.add(inbox);
     return inbox;
   }

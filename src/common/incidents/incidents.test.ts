@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
 import { formatReport } from "../../host/logging/report-log.ts";
-import { conditionOf } from "../../web/lab/server-status.ts";
+import { serverStatus } from "../../web/lab/server-status.ts";
 import { type Action, LabWorld } from "../../web/lab/world.ts";
 import type { TracedEvent } from "../telemetry/trace.schema.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
@@ -110,7 +110,7 @@ describe.for([
     expect(allServe()).toBe(true);
     await world.run(world.clock.nowMs + 2000);
     const ids = world.servers.map(({ id }) => id);
-    const leading = ids.find((id) => conditionOf(world, id).kind === "leader") ?? 0;
+    const leading = ids.find((id) => serverStatus(world, id).kind === "leader") ?? 0;
     const chosen = victims(
       leading,
       ids.filter((id) => id !== leading),

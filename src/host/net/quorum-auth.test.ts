@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { QUORUM_LOGIN, writeChallenge } from "../../common/protocol/digest-md5.ts";
 import { QuorumAuthStatus, writeQuorumAuthPacket } from "../../common/protocol/quorum/quorum-auth-packet.ts";
-import { repeatable } from "../../testing/host/cryptography.ts";
+import { simCryptography } from "../../testing/host/sim-cryptography.ts";
 import { withLogins } from "./quorum-auth.ts";
 import { plain, type Transport } from "./transport.ts";
 
@@ -17,7 +17,7 @@ function member(port: "election" | "quorum", password: string | null, inner = pl
   const auth = { login, users: new Map([["zk", "right"]]), required: true };
   return {
     log,
-    ...withLogins(inner, { auth, port, cryptography: repeatable, report: ({ message }) => log.push(message) }),
+    ...withLogins(inner, { auth, port, cryptography: simCryptography, report: ({ message }) => log.push(message) }),
   };
 }
 

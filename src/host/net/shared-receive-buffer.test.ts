@@ -1,6 +1,6 @@
 import { connect, type Socket, type Server as TcpServer } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { lentServer } from "./shared-receive-buffer.ts";
+import { sharedBufferServer } from "./shared-receive-buffer.ts";
 
 const open: { destroy(): void }[] = [];
 afterEach(() => {
@@ -16,13 +16,13 @@ interface Pair {
   readonly lent: Buffer[];
 }
 
-/** `strange`: simulates a Node version whose internals differ from what `lentServer` expects. */
+/** `strange`: simulates a Node version whose internals differ from what `sharedBufferServer` expects. */
 function pair(strange = false): Promise<Pair> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     const lent: Buffer[] = [];
     let accepted: Socket;
-    const listener = lentServer(
+    const listener = sharedBufferServer(
       (server) => {
         accepted = server;
         open.push(server, { destroy: () => listener.close() });

@@ -26,7 +26,7 @@ let received: Buffer | null = null;
 export type Take = (socket: Socket, chunk: Buffer) => void;
 
 /** A socket for an outgoing connection. */
-export function lentSocket(take: Take): Socket {
+export function sharedBufferSocket(take: Take): Socket {
   // The socket must be flowing; otherwise its end would not be reported.
   return new Socket({ onread: onread(take) } as SocketOptions).resume();
 }
@@ -36,7 +36,7 @@ export function lentSocket(take: Take): Socket {
  * accepted handles are intercepted before Node creates its own socket for them. If Node's internals are not as
  * expected, its normal sockets are used.
  */
-export function lentServer(accepted: (socket: Socket) => void, take: Take): Server {
+export function sharedBufferServer(accepted: (socket: Socket) => void, take: Take): Server {
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
     accepted(socket.on("data", (chunk: Buffer) => take(socket, chunk)).resume()),
   );

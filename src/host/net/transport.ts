@@ -1,7 +1,7 @@
 /** Abstraction of plain and encrypted connections. All sockets have the same interface. */
 import type { Server, Socket } from "node:net";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
-import { lentServer, lentSocket, type Take } from "./shared-receive-buffer.ts";
+import { sharedBufferServer, sharedBufferSocket, type Take } from "./shared-receive-buffer.ts";
 
 /**
  * Called for a connection that is ready for use. `tls`: what the handshake has verified; null for a plain connection.
@@ -25,9 +25,9 @@ export function closeOnError(this: Socket): void {
 }
 
 export const plain: Transport = {
-  server: (accepted, take) => lentServer((socket) => accepted(socket, null), take),
+  server: (accepted, take) => sharedBufferServer((socket) => accepted(socket, null), take),
   connect(host, port, ready, take) {
-    const socket = lentSocket(take);
+    const socket = sharedBufferSocket(take);
     socket.setNoDelay(true);
     socket.once("connect", ready);
     return socket.connect({ host, port });

@@ -6,7 +6,7 @@ import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
-import { lentServer, type Take } from "../net/shared-receive-buffer.ts";
+import { sharedBufferServer, type Take } from "../net/shared-receive-buffer.ts";
 import { type Accepted, closeOnError, plain, type Transport } from "../net/transport.ts";
 import { certificateFits, fitsNameOf } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
@@ -151,7 +151,7 @@ function bothServer(
       tls.emit("connection", socket);
     });
   };
-  return lentServer((socket) => {
+  return sharedBufferServer((socket) => {
     (socket as UndecidedSocket).undecided = true;
     handshakes.opened(socket, detectionTimeoutMs);
   }, decide);

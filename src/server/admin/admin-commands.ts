@@ -1,6 +1,6 @@
 /** The operator's commands as JSON, under the names of Apache's AdminServer (Commands.runCommand, JsonOutputter). */
 import { type Arguments, type Command, CommandError } from "./command.ts";
-import { COMMANDS } from "./commands/all.ts";
+import { COMMANDS } from "./commands/index.ts";
 import { type JsonObject, printJson } from "./json.ts";
 import type { OperatedServer } from "./view.ts";
 

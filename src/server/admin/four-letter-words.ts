@@ -4,7 +4,7 @@
  */
 import type { Buffer } from "node:buffer";
 import type { Arguments, Command } from "./command.ts";
-import { COMMANDS } from "./commands/all.ts";
+import { COMMANDS } from "./commands/index.ts";
 import type { OperatedServer } from "./view.ts";
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Id } from "../../../spec/vocabulary.ts";
-import { repeatable as cryptography } from "../../testing/host/cryptography.ts";
+import { simCryptography as cryptography } from "../../testing/host/sim-cryptography.ts";
 import { type AuthConfig, Authentication } from "./authentication.ts";
 
 const remote = { host: "10.1.2.3", port: 4 };

@@ -7,9 +7,8 @@ import type { KerberosLogin } from "../config/security/kerberos-login.ts";
 import type { AuthSettings } from "../config/settings.ts";
 import type { AuthExchange } from "./auth-exchange.ts";
 import { DigestMd5Login } from "./digest-md5-login.ts";
-import { GssapiLogin } from "./kerberos/gssapi-login.ts";
+import { GssapiLogin, userName } from "./kerberos/gssapi-login.ts";
 import { KerberosService } from "./kerberos/service.ts";
-import { userName } from "./kerberos/user-name.ts";
 import { subjectOf } from "./x509-subject.ts";
 
 export interface AuthConfig extends DigestConfig {

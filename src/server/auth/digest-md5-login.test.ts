@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { answerChallenge, CLIENT_LOGIN, digestResponse } from "../../common/protocol/digest-md5.ts";
-import { repeatable as cryptography } from "../../testing/host/cryptography.ts";
+import { simCryptography as cryptography } from "../../testing/host/sim-cryptography.ts";
 import { DigestMd5Login } from "./digest-md5-login.ts";
 
 const md5 = (bytes: Uint8Array) => cryptography.hash("md5", bytes);

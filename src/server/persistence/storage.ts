@@ -7,7 +7,7 @@
  */
 import { type Epoch, formatZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
-import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { PairGraph } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
@@ -21,19 +21,19 @@ import { LogWriter } from "./log/log-writer.ts";
 import { Purge } from "./purge.ts";
 import { Recovery } from "./recovery.ts";
 import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
-import type {
-  EpochKind,
-  LogReading,
-  LogVisitor,
-  RareFact,
-  ReplayedTxn,
-  SnapshotReason,
-  StorageConfig,
-  StorageCounters,
-  StorageFact,
-  StorageFailure,
+import {
+  type EpochKind,
+  type LogReading,
+  type LogVisitor,
+  type RareFact,
+  type ReplayedTxn,
+  type SnapshotReason,
+  type StorageConfig,
+  type StorageCounters,
+  type StorageFact,
+  type StorageFailure,
+  traceFact,
 } from "./storage-facts.ts";
-import { traceFact } from "./storage-facts.ts";
 
 export interface StorageOptions {
   readonly database: Database;
@@ -49,7 +49,7 @@ export interface StorageOptions {
    */
   readonly earliestMs?: () => number;
   readonly config: StorageConfig;
-  readonly stepped?: ChartSteps;
+  readonly stepped?: PairGraph;
   readonly tracer?: Tracer | null;
   /** Receives measurements. */
   readonly counters?: StorageCounters;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
-import { areCollected } from "../../testing/support/garbage.ts";
+import { areCollected } from "../../testing/support/are-collected.ts";
 import { PendingRequest, RequestQueue } from "../requests/connection/request-queue.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LearnerBroadcast } from "./learner/learner-broadcast.ts";

@@ -13,7 +13,7 @@ import { awaitsFirstFrame, awaitsSession, isClosed, isDraining, isServed } from 
 import { Connections } from "./connection/connections.ts";
 import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
-import { MAX_FIRST_FRAME_BYTES, Openings } from "./connection/session-opening.ts";
+import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-opening.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
 import { Requests } from "./requests.ts";
@@ -40,7 +40,7 @@ const NEWCOMERS_WAIT_MS = 250;
 
 /**
  * All client connections of one server: reads requests, writes replies and watch events (NIOServerCnxn,
- * ZooKeeperServer). It consists of `Connections` (all connections and their chart steps), `Openings` (until a session
+ * ZooKeeperServer). It consists of `Connections` (all connections and their chart steps), `SessionOpening` (until a session
  * is established), and `Requests` (afterwards).
  */
 export class ClientService {
@@ -52,7 +52,7 @@ export class ClientService {
   readonly #authentication: Authentication;
   readonly #connections: Connections;
   readonly #leases: Leases;
-  readonly #openings: Openings;
+  readonly #openings: SessionOpening;
   readonly #requests: Requests;
   readonly #logins: Logins;
   /** Sessions that only this server knows (`localSessionsEnabled`); null if the setting is off. */
@@ -118,7 +118,7 @@ export class ClientService {
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
     this.#leases = new Leases(options, this.#connections);
-    this.#openings = new Openings(options, this.#connections, this.#leases, this.#requests.orphans);
+    this.#openings = new SessionOpening(options, this.#connections, this.#leases, this.#requests.orphans);
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
   }

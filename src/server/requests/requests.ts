@@ -8,7 +8,7 @@ import type { ClientConnection } from "./connection/client-connection.ts";
 import { connectionTable } from "./connection/connection-table.ts";
 import type { Connections } from "./connection/connections.ts";
 import type { Logins } from "./connection/logins.ts";
-import { Orphans } from "./connection/orphaned-writes.ts";
+import { OrphanedWrites } from "./connection/orphaned-writes.ts";
 import { beginReply, endReply } from "./connection/reply.ts";
 import { isRunnable, KeptBytes, PendingRequest } from "./connection/request-queue.ts";
 import type { Reads } from "./read/reads.ts";
@@ -31,7 +31,7 @@ interface ConnectionFunctions {
 export class Requests implements Executor {
   /** Monotonic time, read once per chunk or txn, because reading the clock for each request would be noticeable. */
   nowMs = 0;
-  readonly orphans = new Orphans();
+  readonly orphans = new OrphanedWrites();
   readonly scheduler: Scheduler;
   readonly #options: ServingOptions;
   readonly #connections: Connections;

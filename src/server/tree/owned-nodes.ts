@@ -1,8 +1,7 @@
 /** Lists of ephemeral nodes by session, of container nodes and of TTL nodes, linked through the nodes' own records. */
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { joinHalves, kindOfOwner, ttlOf } from "./ephemeral-owner.ts";
-import type { Znode } from "./store/znode-records.ts";
-import { NEXT_OWNED, NO_NODE, OWNER, PREVIOUS_OWNED } from "./store/znode-records.ts";
+import { NEXT_OWNED, NO_NODE, OWNER, PREVIOUS_OWNED, type Znode } from "./store/znode-records.ts";
 import type { ZnodeStore } from "./store/znode-store.ts";
 
 /** The ephemeral nodes of one session, whose id has the halves `high` and `low`. */

@@ -5,8 +5,7 @@
  */
 import { crc32 } from "./store/crc32.ts";
 import { PathBytes } from "./store/path-bytes.ts";
-import type { Znode } from "./store/znode-records.ts";
-import { DATA_LENGTH, NO_NODE, ROOT } from "./store/znode-records.ts";
+import { DATA_LENGTH, NO_NODE, ROOT, type Znode } from "./store/znode-records.ts";
 import type { ZnodeStore } from "./store/znode-store.ts";
 
 const QUOTA_ROOT = Buffer.from("/zookeeper/quota");

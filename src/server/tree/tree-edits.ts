@@ -11,7 +11,6 @@ import { highHalf, lowHalf } from "./ephemeral-owner.ts";
 import type { OwnedNodes } from "./owned-nodes.ts";
 import type { Quotas } from "./quota.ts";
 import { PathBytes } from "./store/path-bytes.ts";
-import type { Znode } from "./store/znode-records.ts";
 import {
   ACL,
   AVERSION,
@@ -27,6 +26,7 @@ import {
   PZXID,
   ROOT,
   VERSION,
+  type Znode,
 } from "./store/znode-records.ts";
 import type { ZnodeStore } from "./store/znode-store.ts";
 

@@ -7,7 +7,6 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { Database } from "./database.ts";
-import type { Znode } from "./store/znode-records.ts";
 import {
   ACL,
   AVERSION,
@@ -22,6 +21,7 @@ import {
   PZXID,
   ROOT,
   VERSION,
+  type Znode,
 } from "./store/znode-records.ts";
 import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 

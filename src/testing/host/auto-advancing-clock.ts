@@ -18,7 +18,7 @@ const PATIENCE_MS = 600_000;
 /** More events than this at one moment indicate an endless loop. */
 const MOST_AT_ONCE = 1_000_000;
 
-export class PassingClock extends VirtualClock {
+export class AutoAdvancingClock extends VirtualClock {
   /** A client has received something; the application may react before time advances. */
   told = false;
   readonly #awaited: () => boolean;

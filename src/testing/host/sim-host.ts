@@ -10,8 +10,8 @@ import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
-import { repeatable } from "./cryptography.ts";
 import type { SimNetwork, SimStream, StreamEnd } from "./network.ts";
+import { simCryptography } from "./sim-cryptography.ts";
 
 /**
  * Hooks for memory that a server borrows or gives away. By default, the memory remains readable for longer than
@@ -90,7 +90,7 @@ export class SimHost {
       config,
       host: NO_FACTS,
       ...(traced === undefined ? {} : { traced }),
-      cryptography: repeatable,
+      cryptography: simCryptography,
       environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs + aheadMs, random },
     });
     options.memory?.created(this.server);

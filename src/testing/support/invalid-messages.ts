@@ -45,7 +45,7 @@ export function absurdVote(sid: number): Buffer {
 }
 
 /** A random one of these for either port. `voters`: ids that may be claimed. */
-export function nonsense(port: "quorum" | "election", voters: readonly number[], random: Random): Buffer {
+export function invalidMessage(port: "quorum" | "election", voters: readonly number[], random: Random): Buffer {
   // An id from the ensemble, or an unknown one.
   const sid = random.chance(0.7) ? random.pick(voters) : 99;
   if (random.chance(0.3)) return random.bytes(random.int(1, 200));

@@ -1,8 +1,8 @@
 /** A Kerberos client that makes its own tickets, for tests: every part can be changed before it is encrypted. */
 import { DerTag, writeDer } from "../../server/auth/der.ts";
-import { type EncryptionKey, KeyFor } from "../../server/auth/kerberos/encryption.ts";
+import { type EncryptionKey, UsageKey } from "../../server/auth/kerberos/encryption.ts";
 import type { ServiceKey } from "../../server/config/security/keytab.ts";
-import { repeatable } from "../host/cryptography.ts";
+import { simCryptography } from "../host/sim-cryptography.ts";
 
 /** A DER value that is not encoded yet. */
 export interface DerNode {
@@ -95,7 +95,7 @@ export class KerberosClient {
   lastToken(layer = 1, identity = ""): Buffer {
     const message = Buffer.from([layer, 0, 0, 0, ...Buffer.from(identity)]);
     const header = Buffer.from([5, 4, 0, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 77]);
-    const checksum = new KeyFor(repeatable, SUBKEY, 24).checksum(Buffer.concat([message, header]));
+    const checksum = new UsageKey(simCryptography, SUBKEY, 24).checksum(Buffer.concat([message, header]));
     header[5] = checksum.length;
     return Buffer.concat([header, message, checksum]);
   }
@@ -145,7 +145,7 @@ function keyOf({ type, value }: EncryptionKey): DerNode {
 }
 
 function encrypted(key: EncryptionKey, usage: number, version: number | null, content: DerNode): DerNode {
-  const cipher = node(DerTag.octetString, new KeyFor(repeatable, key, usage).encrypt(encode(content)));
+  const cipher = node(DerTag.octetString, new UsageKey(simCryptography, key, usage).encrypt(encode(content)));
   const versions: Field[] = version === null ? [] : [[1, integer(version)]];
   return fields([0, integer(key.type)], ...versions, [2, cipher]);
 }

@@ -2,7 +2,7 @@
  * A simulated environment for client tests: the test controls the servers' answers and the clock.
  *
  * ```ts
- * const world = new ScriptedWorld("a:1,b:1");
+ * const world = new ScriptedClientWorld("a:1,b:1");
  * world.serve();                              // accept the socket, answer the handshake
  * const read = world.zk.getData("/x");
  * world.reply(world.sent()[0], { body: ... });
@@ -64,7 +64,7 @@ export const STAT: Stat = {
   pzxid: 3 as Stat["pzxid"],
 };
 
-export class ScriptedWorld {
+export class ScriptedClientWorld {
   readonly zk: ZooKeeper;
   readonly sockets: ScriptedSocket[] = [];
   readonly reports: Report[] = [];
@@ -275,8 +275,8 @@ export function outcomes(...promises: readonly Promise<unknown>[]): string[] {
 }
 
 /** A simulated environment with an established connection. */
-export function connected(connectString = "a:1,b:2,c:3", options: ClientOptions = {}): ScriptedWorld {
-  const world = new ScriptedWorld(connectString, options);
+export function connected(connectString = "a:1,b:2,c:3", options: ClientOptions = {}): ScriptedClientWorld {
+  const world = new ScriptedClientWorld(connectString, options);
   world.serve();
   return world;
 }

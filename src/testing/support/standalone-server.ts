@@ -17,7 +17,7 @@ import type { Upstream, WriteRequest } from "../../server/requests/upstream.ts";
 import { Prepare } from "../../server/requests/write/prepare.ts";
 import { SessionTracker } from "../../server/sessions/session-tracker.ts";
 import { Database } from "../../server/tree/database.ts";
-import { repeatable } from "../host/cryptography.ts";
+import { simCryptography } from "../host/sim-cryptography.ts";
 import { RawClient } from "./raw-client.ts";
 
 export const CONFIG: ServingConfig = {
@@ -98,7 +98,7 @@ export class StandaloneServer implements Upstream {
     this.service = new ClientService({
       database: this.database,
       environment: this.time,
-      cryptography: repeatable,
+      cryptography: simCryptography,
       report: (report) => void this.reports.push(report),
       config: full,
       counters: this.counters,

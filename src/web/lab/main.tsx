@@ -7,10 +7,10 @@ import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
-import { SceneTeller } from "./scene-player.tsx";
+import { ScenePlayer } from "./scene-player.tsx";
 import type { Scene } from "./scenes.ts";
 import { ServerPanel } from "./server-panel.tsx";
-import { conditionOf } from "./server-status.ts";
+import { serverStatus } from "./server-status.ts";
 import { LabSession, type Pace } from "./session.ts";
 import { Stage } from "./stage.tsx";
 import { LabWorld } from "./world.ts";
@@ -55,7 +55,7 @@ function Lab() {
     setSession(next);
     select(1);
   };
-  const leader = world.servers.find(({ id }) => conditionOf(world, id).kind === "leader");
+  const leader = world.servers.find(({ id }) => serverStatus(world, id).kind === "leader");
   const share = async (): Promise<void> => {
     location.hash = linkOf(session.scenario);
     await navigator.clipboard?.writeText(location.href).catch(() => undefined);
@@ -114,7 +114,7 @@ function Lab() {
           {copied ? "Link copied" : "Share as a link"}
         </button>
       </nav>
-      <SceneTeller
+      <ScenePlayer
         world={world}
         scene={scene}
         act={(action) => session.act(action)}

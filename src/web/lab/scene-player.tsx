@@ -3,14 +3,14 @@ import { useState } from "preact/hooks";
 import { SCENES, type Scene } from "./scenes.ts";
 import type { Action, LabWorld } from "./world.ts";
 
-export interface SceneTellerProps {
+export interface ScenePlayerProps {
   readonly world: LabWorld;
   readonly scene: Scene | null;
   choose(scene: Scene | null): void;
   act(action: Action): void;
 }
 
-export function SceneTeller({ world, scene, choose, act }: SceneTellerProps) {
+export function ScenePlayer({ world, scene, choose, act }: ScenePlayerProps) {
   const [at, setAt] = useState(0);
   const step = scene?.steps[at];
   const ready = step?.until?.(world) ?? true;

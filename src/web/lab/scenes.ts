@@ -1,5 +1,5 @@
 /** Prepared scenes: scripted scenarios with explanations. */
-import { conditionOf } from "./server-status.ts";
+import { serverStatus } from "./server-status.ts";
 import type { Action, LabWorld } from "./world.ts";
 
 export interface SceneStep {
@@ -17,11 +17,11 @@ export interface Scene {
 }
 
 const ids = (world: LabWorld): number[] => world.servers.map(({ id }) => id);
-const leaders = (world: LabWorld): number[] => ids(world).filter((id) => conditionOf(world, id).kind === "leader");
+const leaders = (world: LabWorld): number[] => ids(world).filter((id) => serverStatus(world, id).kind === "leader");
 const leaderOf = (world: LabWorld): number => leaders(world).at(-1) ?? 1;
 const followerOf = (world: LabWorld): number =>
-  ids(world).find((id) => conditionOf(world, id).kind === "follower") ?? 1;
-const serves = (world: LabWorld, id: number): boolean => ["leader", "follower"].includes(conditionOf(world, id).kind);
+  ids(world).find((id) => serverStatus(world, id).kind === "follower") ?? 1;
+const serves = (world: LabWorld, id: number): boolean => ["leader", "follower"].includes(serverStatus(world, id).kind);
 const allServe = (world: LabWorld): boolean =>
   world.servers.every(({ id, running }) => !running || world.paused.has(id) || serves(world, id));
 const others = (world: LabWorld, server: number): number[] => ids(world).filter((id) => id !== server);
@@ -153,7 +153,7 @@ export const SCENES: readonly Scene[] = [
       {
         say: "It wakes up. For a moment there are two leaders, but only one has a quorum: what the old one proposes carries an old epoch, and nobody acknowledges it. It steps down and follows.",
         act: (world) => [{ do: "resume", server: recall(world) }],
-        until: (world) => conditionOf(world, recall(world)).kind === "follower",
+        until: (world) => serverStatus(world, recall(world)).kind === "follower",
       },
       { say: "One leader, one history." },
     ],

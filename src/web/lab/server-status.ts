@@ -2,14 +2,14 @@
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
 import type { LabWorld } from "./world.ts";
 
-export interface Condition {
+export interface ServerStatus {
   readonly kind: "leader" | "follower" | "looking" | "joining" | "paused" | "down" | "stopped";
   readonly word: string;
   /** The last txn as "epoch.counter"; "" while the server is down. */
   readonly history: string;
 }
 
-export function conditionOf(world: LabWorld, id: number): Condition {
+export function serverStatus(world: LabWorld, id: number): ServerStatus {
   const member = world.servers[id - 1];
   const server = member?.server ?? null;
   if (member === undefined || server === null) {

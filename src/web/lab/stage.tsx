@@ -1,7 +1,6 @@
 /** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
-import { Cable, type CableProps, type Point } from "./cable.tsx";
 import type { Message } from "./messages.ts";
-import { type Condition, conditionOf } from "./server-status.ts";
+import { type ServerStatus, serverStatus } from "./server-status.ts";
 import { cableOf, type LabWorld, SHELL } from "./world.ts";
 
 export interface StageProps {
@@ -66,7 +65,7 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
         <Server
           key={id}
           id={id}
-          condition={conditionOf(world, id)}
+          condition={serverStatus(world, id)}
           at={placeOf(id, ids.length)}
           selected={id === selected}
           select={select}
@@ -106,7 +105,7 @@ function Flying({ message, named, from, to, nowMs }: FlyingProps) {
 
 interface ServerProps {
   readonly id: number;
-  readonly condition: Condition;
+  readonly condition: ServerStatus;
   readonly at: Point;
   readonly selected: boolean;
   select(server: number): void;
@@ -137,6 +136,43 @@ function Server({ id, condition, at, selected, select }: ServerProps) {
       <text class="txn" x={at.x} y={at.y + 30}>
         {condition.history}
       </text>
+    </g>
+  );
+}
+
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export interface CableProps {
+  readonly between: readonly [number, number];
+  readonly from: Point;
+  readonly to: Point;
+  readonly isCut: boolean;
+  toggle(between: readonly [number, number], isCut: boolean): void;
+}
+
+export function Cable({ between, from, to, isCut, toggle }: CableProps) {
+  const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
+  const name = `Cable between servers ${between[0]} and ${between[1]}: ${isCut ? "cut, plug it in" : "pull it"}`;
+  const switchOver = (): void => toggle(between, !isCut);
+  return (
+    // biome-ignore lint/a11y/useSemanticElements: there is no button inside an SVG
+    <g
+      class={`cable ${isCut ? "cut" : ""}`}
+      role="button"
+      tabIndex={0}
+      aria-pressed={isCut}
+      aria-label={name}
+      onClick={switchOver}
+      onKeyDown={(event) => {
+        if (event.key === "Enter" || event.key === " ") switchOver();
+      }}
+    >
+      <title>{name}</title>
+      <line class="grip" {...ends} />
+      <line class="wire" {...ends} />
     </g>
   );
 }

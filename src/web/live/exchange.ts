@@ -1,4 +1,4 @@
-/** Messages between servers, from what each of them tells (src/server/admin/commands/messages.ts), as arrows of a diagram. */
+/** Messages between servers, from what each of them tells (src/server/admin/commands/inspection.ts), as arrows of a diagram. */
 import type { LaneMark, LaneMessage } from "../player/lanes.tsx";
 
 export interface MessagesAnswer {

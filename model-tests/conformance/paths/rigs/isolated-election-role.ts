@@ -9,7 +9,7 @@ import { ElectionPort, type ElectionPortOptions } from "../../../../src/server/r
 import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import type { ElectionWorld } from "../../../../src/server/replication/role-world.ts";
-import { parsedConfig } from "./parsed-config.ts";
+import { parsedConfig } from "./isolated-server.ts";
 
 export interface Electorate {
   readonly self: number;

@@ -13,11 +13,11 @@ import {
   QuorumPacketDecoder,
   writeQuorumPacket,
 } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { parseConfig, type ServerConfig, withMyId } from "../../../../src/server/config/config.ts";
 import type { Server } from "../../../../src/server/server.ts";
 import { VirtualClock } from "../../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
 import { SimHost } from "../../../../src/testing/host/sim-host.ts";
-import { parsedConfig } from "./parsed-config.ts";
 
 export type Line = readonly [number, string, ...unknown[]];
 
@@ -27,7 +27,7 @@ export interface ChartLine {
   readonly to: string;
 }
 
-export class LoneServer {
+export class IsolatedServer {
   readonly server: Server;
   readonly disk: FakeDisk;
   /** It never runs its events; tests set the time and fire timers themselves. */
@@ -141,4 +141,15 @@ export class PacketReader {
     }
     return packets;
   }
+}
+
+const parsed = new Map<string, ServerConfig>();
+
+/** A server's configuration from the lines of its zoo.cfg, parsed once: thousands of rigs have the same. */
+export function parsedConfig(id: number, lines: readonly string[]): ServerConfig {
+  const text = lines.join("\n");
+  const key = `${id}\n${text}`;
+  const config = parsed.get(key) ?? withMyId(parseConfig(text, "zoo.cfg"), String(id)).config;
+  parsed.set(key, config);
+  return config;
 }

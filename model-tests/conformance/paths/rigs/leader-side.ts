@@ -5,7 +5,7 @@ import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts"
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ConnectRequest, LearnerInfo } from "../../../../src/common/protocol/records.ts";
-import { type LoneServer, PacketReader, packet } from "./isolated-server.ts";
+import { type IsolatedServer, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
 interface Learner {
@@ -24,7 +24,7 @@ const FULL_TICK = 2;
 const NO_SESSION = 0n;
 
 export class LeaderSide {
-  readonly #world: LoneServer;
+  readonly #world: IsolatedServer;
   readonly #variant: PeerVariant;
   readonly #learners = new Map<number, Learner>();
   #proposed: Zxid[] = [];
@@ -35,7 +35,7 @@ export class LeaderSide {
   #client = 0;
   durableUpTo: Zxid = NO_ZXID;
 
-  constructor(world: LoneServer, variant: PeerVariant) {
+  constructor(world: IsolatedServer, variant: PeerVariant) {
     this.#world = world;
     this.#variant = variant;
   }

@@ -6,10 +6,10 @@ import { PacketType, SNAP_SIGNATURE } from "../../../../src/common/protocol/quor
 import { Database } from "../../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../../src/server/tree/tree-snapshotter.ts";
 import { createTxn } from "../../../../src/testing/support/storage-harness.ts";
-import { type LoneServer, packet } from "./isolated-server.ts";
+import { type IsolatedServer, packet } from "./isolated-server.ts";
 
 export class LearnerSide {
-  readonly #world: LoneServer;
+  readonly #world: IsolatedServer;
   /** Zxids received during synchronization and not logged yet, of which the first `#committed` are committed. */
   #waiting: Zxid[] = [];
   #committed = 0;
@@ -23,7 +23,7 @@ export class LearnerSide {
   #treeUnderWay = false;
   durableUpTo: Zxid = NO_ZXID;
 
-  constructor(world: LoneServer) {
+  constructor(world: IsolatedServer) {
     this.#world = world;
   }
 

@@ -14,7 +14,7 @@ import {
 } from "../../../../src/common/protocol/quorum/notification.ts";
 import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
-import { type Line, LoneServer, PacketReader, stepsIn } from "./isolated-server.ts";
+import { IsolatedServer, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
 import { LearnerSide } from "./learner-side.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
@@ -35,7 +35,7 @@ const INIT_LIMIT = 5;
 
 export class PeerRig extends RecordingRig {
   readonly timers = "peer";
-  readonly world: LoneServer;
+  readonly world: IsolatedServer;
   readonly #variant: PeerVariant;
   readonly #learner: LearnerSide;
   readonly #leader: LeaderSide;
@@ -55,7 +55,7 @@ export class PeerRig extends RecordingRig {
   constructor(variant: PeerVariant) {
     super();
     this.#variant = variant;
-    this.world = new LoneServer(variant.self, configOf(variant), diskWith(variant.disk));
+    this.world = new IsolatedServer(variant.self, configOf(variant), diskWith(variant.disk));
     this.#learner = new LearnerSide(this.world);
     this.#leader = new LeaderSide(this.world, variant);
     this.world.input({ type: "STARTED" });
@@ -251,7 +251,7 @@ export class PeerRig extends RecordingRig {
     return [...this.#variant.voters, ...this.#variant.observers].filter((id) => id !== this.#variant.self);
   }
 
-  #socketInput(input: Parameters<LoneServer["input"]>[0]): string | null {
+  #socketInput(input: Parameters<IsolatedServer["input"]>[0]): string | null {
     if (this.#leaderSocket === 0) return "there is no link to a leader";
     this.world.input(input);
     return null;

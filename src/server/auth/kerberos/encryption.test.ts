@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { repeatable } from "../../../testing/host/cryptography.ts";
-import { isSupported, KeyFor, nFold } from "./encryption.ts";
+import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
+import { isSupported, nFold, UsageKey } from "./encryption.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replace(/\s/g, ""), "hex");
 
@@ -19,7 +19,7 @@ describe("messages and checksums of RFC 8009 (usage 2)", () => {
     19: "3705D960 80C17728 A0E800EA B6E0D23C",
     20: "6D404D37 FAF79F9D F0D33568 D320669800EB4836472EA8A026D16B7182460C52",
   };
-  const key = (type: 19 | 20): KeyFor => new KeyFor(repeatable, { type, value: hex(keys[type]) }, 2);
+  const key = (type: 19 | 20): UsageKey => new UsageKey(simCryptography, { type, value: hex(keys[type]) }, 2);
 
   test.each([
     [19, "", "EF85FB890BB8472F4DAB20394DCA781DAD877EDA39D50C870C0D5A0A8E48C718"],
@@ -50,13 +50,13 @@ test.each([17, 18, 19, 20])(
   "type %i: what was encrypted can be decrypted, but not with another key or after a change",
   (type) => {
     const keyOf = (byte: number) => ({ type, value: Buffer.alloc(type % 2 === 1 ? 16 : 32, byte) });
-    const key = new KeyFor(repeatable, keyOf(1), 11);
+    const key = new UsageKey(simCryptography, keyOf(1), 11);
     for (const length of [0, 1, 15, 16, 17, 31, 32, 33, 500]) {
       const message = Buffer.alloc(length, "abc");
       const encrypted = key.encrypt(message);
       expect(key.decrypt(encrypted)).toEqual(message);
-      expect(new KeyFor(repeatable, keyOf(2), 11).decrypt(encrypted)).toBeNull();
-      expect(new KeyFor(repeatable, keyOf(1), 12).decrypt(encrypted)).toBeNull();
+      expect(new UsageKey(simCryptography, keyOf(2), 11).decrypt(encrypted)).toBeNull();
+      expect(new UsageKey(simCryptography, keyOf(1), 12).decrypt(encrypted)).toBeNull();
       for (const at of [0, 16, encrypted.length - 1]) {
         const changed = Buffer.from(encrypted);
         changed[at]! ^= 1;

@@ -33,7 +33,7 @@ const ZEROS = Buffer.alloc(BLOCK);
 /** The last byte of the constant from which a key for one purpose is derived. */
 const Purpose = { encryption: 0xaa, integrity: 0x55, checksum: 0x99 } as const;
 
-/** Stretched constants of `KeyFor.#derive`, by usage and purpose. Stretching one takes as long as encrypting it. */
+/** Stretched constants of `UsageKey.#derive`, by usage and purpose. Stretching one takes as long as encrypting it. */
 const stretched = new Map<number, Buffer>();
 
 export function isSupported({ type, value }: EncryptionKey): boolean {
@@ -46,7 +46,7 @@ export function encryptionName(type: number): string {
 }
 
 /** Operations with a key for one kind of message, its "key usage" (RFC 4120 section 7.5.1, RFC 4121 section 2). */
-export class KeyFor {
+export class UsageKey {
   readonly #cryptography: Cryptography;
   readonly #key: EncryptionKey;
   readonly #profile: Profile;

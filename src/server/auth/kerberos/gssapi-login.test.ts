@@ -1,12 +1,12 @@
 /** Logins recorded with a KDC of MIT Kerberos 1.20. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { repeatable } from "../../../testing/host/cryptography.ts";
+import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
 import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import { Keytab } from "../../config/security/keytab.ts";
 import type { AuthStep } from "../auth-exchange.ts";
-import { GssapiLogin } from "./gssapi-login.ts";
+import { GssapiLogin, userName } from "./gssapi-login.ts";
 import { KerberosService } from "./service.ts";
 
 interface Recorded {
@@ -28,12 +28,12 @@ const MINUTE_MS = 60_000;
 function serviceOf(recording: Recorded, login: Partial<KerberosLogin> = {}): KerberosService {
   const keytab = new Keytab("keytab", Buffer.from(recording.keytab, "base64"));
   const rest = { principal: null, defaultRealm: "", nameRules: parseNameRules("DEFAULT") ?? [] };
-  return new KerberosService({ keytab, ...rest, removesHost: false, removesRealm: false, ...login }, repeatable);
+  return new KerberosService({ keytab, ...rest, removesHost: false, removesRealm: false, ...login }, simCryptography);
 }
 
 /** The result of the last token, or of the first one that ends the login. */
 function play(service: KerberosService, tokens: readonly Buffer[], wallMs: number): AuthStep {
-  const login = new GssapiLogin(service, repeatable, { wallMs: () => wallMs }, (id) => [{ scheme: "sasl", id }]);
+  const login = new GssapiLogin(service, simCryptography, { wallMs: () => wallMs }, (id) => [{ scheme: "sasl", id }]);
   let step: AuthStep = { state: "refused", reason: "no token" };
   for (const token of tokens) {
     step = login.step(token);
@@ -95,4 +95,30 @@ test("the end of another login proves nothing", () => {
   const [ticket] = tokensOf(first);
   const end = tokensOf(mutual).at(-1);
   expect(reason(play(serviceOf(first), [ticket as Buffer, end as Buffer], first.timeMs))).toContain("could not prove");
+});
+
+function nameOf(principal: string, removed: Partial<KerberosLogin> = {}, rules = "DEFAULT"): string {
+  const keys = { keytab: { file: "", keys: [], problem: null }, principal: null };
+  const names = { defaultRealm: "HOME", nameRules: parseNameRules(rules) ?? [], removesHost: false };
+  return userName(principal, { ...keys, ...names, removesRealm: false, ...removed });
+}
+
+const SHORT = { removesHost: true, removesRealm: true };
+
+test("host and realm are part of the name unless they are removed", () => {
+  expect(nameOf("solr/host1@HOME")).toBe("solr/host1@HOME");
+  expect(nameOf("solr/host1@HOME", { removesHost: true })).toBe("solr@HOME");
+  expect(nameOf("solr/host1@HOME", { removesRealm: true })).toBe("solr/host1");
+  expect(nameOf("solr/host1@HOME", SHORT)).toBe("solr");
+});
+
+test("a user of another realm does not get the short name of a user of this realm, unless a rule says so", () => {
+  expect(nameOf("alice@HOME", SHORT)).toBe("alice");
+  expect(nameOf("alice@AWAY", SHORT)).toBe("alice@AWAY");
+  expect(nameOf("alice/admin@AWAY", SHORT)).toBe("alice/admin@AWAY");
+  expect(nameOf("alice@AWAY", SHORT, "RULE:[1:$1@$0](.*@AWAY)s/@.*/-away/ DEFAULT")).toBe("alice-away");
+});
+
+test("a name with three parts is not shortened", () => {
+  expect(nameOf("a/b/c@HOME", SHORT)).toBe("a/b/c@HOME");
 });

@@ -1,9 +1,11 @@
 import type { Id } from "../../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../../common/io/cryptography.ts";
 import type { Environment } from "../../../common/io/environment.ts";
+import { shortName } from "../../config/keys/auth-to-local.ts";
+import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import type { AuthExchange, AuthStep } from "../auth-exchange.ts";
 import { DerError, readDer, writeDer } from "../der.ts";
-import { type EncryptionKey, isSupported, KeyFor } from "./encryption.ts";
+import { type EncryptionKey, isSupported, UsageKey } from "./encryption.ts";
 import { type Authenticator, writeReply, writeReplyPart } from "./messages.ts";
 import type { KerberosService } from "./service.ts";
 
@@ -105,7 +107,7 @@ export class GssapiLogin implements AuthExchange {
   /** Proves to the client that this server could read its ticket. */
   #prove(sessionKey: EncryptionKey, authenticator: Authenticator): Buffer {
     this.#sequence = this.#cryptography.randomBytes(4).readUInt32BE() >>> 2;
-    const key = new KeyFor(this.#cryptography, sessionKey, Usage.reply);
+    const key = new UsageKey(this.#cryptography, sessionKey, Usage.reply);
     const reply = writeReply(sessionKey.type, key.encrypt(writeReplyPart(authenticator, this.#sequence)));
     const type = Buffer.alloc(2);
     type.writeUInt16BE(TokenType.reply);
@@ -156,11 +158,25 @@ export class GssapiLogin implements AuthExchange {
     return isOwn ? message : null;
   }
 
-  #keyFor(usage: number): KeyFor {
-    return new KeyFor(this.#cryptography, this.#key as EncryptionKey, usage);
+  #keyFor(usage: number): UsageKey {
+    return new UsageKey(this.#cryptography, this.#key as EncryptionKey, usage);
   }
 }
 
 function refused(reason: string): AuthStep {
   return { state: "refused", reason };
+}
+
+/**
+ * The name of a principal in ACLs: its short name by the rules, with host and realm unless they are to be removed
+ * (SaslServerCallbackHandler). If no rule applies, the whole principal.
+ */
+export function userName(principal: string, login: KerberosLogin): string {
+  const [, name, host, realm] = /^([^/@]+)(?:\/([^/@]+))?@([^/@]+)$/.exec(principal) ?? [];
+  if (name === undefined || realm === undefined) return principal;
+  const parts = host === undefined ? [realm, name] : [realm, name, host];
+  const short = shortName(parts, login.nameRules, login.defaultRealm);
+  if (short === null) return principal;
+  const withHost = host === undefined || login.removesHost ? short : `${short}/${host}`;
+  return login.removesRealm ? withHost : `${withHost}@${realm}`;
 }

@@ -1,7 +1,7 @@
 /** Tokens that follow the grammar but contain what no client sends. An exception would end the server. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { repeatable } from "../../../testing/host/cryptography.ts";
+import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
 import { type DerNode, KerberosClient } from "../../../testing/support/kerberos-client.ts";
 import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
@@ -21,8 +21,8 @@ function newLogin(): GssapiLogin {
     removesHost: false,
     removesRealm: false,
   };
-  const service = new KerberosService(login, repeatable);
-  return new GssapiLogin(service, repeatable, { wallMs: () => timeMs }, (id) => [{ scheme: "sasl", id }]);
+  const service = new KerberosService(login, simCryptography);
+  return new GssapiLogin(service, simCryptography, { wallMs: () => timeMs }, (id) => [{ scheme: "sasl", id }]);
 }
 
 function nodesIn(node: DerNode): DerNode[] {

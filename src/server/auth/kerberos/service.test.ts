@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { repeatable } from "../../../testing/host/cryptography.ts";
+import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
 import { encode, KerberosClient, type KerberosClientOptions } from "../../../testing/support/kerberos-client.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
@@ -20,7 +20,7 @@ function serviceWith(
 ): KerberosService {
   const names = { defaultRealm: "HOME.TEST", nameRules: [], removesHost: false, removesRealm: false };
   const login: KerberosLogin = { keytab, principal, ...names };
-  return new KerberosService(login, repeatable);
+  return new KerberosService(login, simCryptography);
 }
 
 /** The client's name, or why its ticket was refused. */

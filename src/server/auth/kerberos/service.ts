@@ -1,6 +1,6 @@
 import type { Cryptography } from "../../../common/io/cryptography.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
-import { type EncryptionKey, encryptionName, isSupported, KeyFor } from "./encryption.ts";
+import { type EncryptionKey, encryptionName, isSupported, UsageKey } from "./encryption.ts";
 import {
   type Authenticator,
   type EncryptedData,
@@ -53,7 +53,9 @@ export class KerberosService {
     const ticket = readTicket(openTicket);
     const { client, sessionKey } = ticket;
     if (!isSupported(sessionKey)) return `${client} uses ${encryptionName(sessionKey.type)}, which is not supported`;
-    const plain = new KeyFor(this.#cryptography, sessionKey, Usage.authenticator).decrypt(request.authenticator.bytes);
+    const plain = new UsageKey(this.#cryptography, sessionKey, Usage.authenticator).decrypt(
+      request.authenticator.bytes,
+    );
     if (plain === null) return `a client that is not ${client} sent its ticket`;
     const authenticator = readAuthenticator(plain);
     if (authenticator.client !== client) return `${authenticator.client} sent a ticket of ${client}`;
@@ -78,7 +80,7 @@ export class KerberosService {
       return `a client has a ticket with ${encryptionName(type)}, and the keytab has no supported key of this type`;
     // All are tried, newest first, because the versions in a keytab may be wrong: ktutil asks its user for them.
     for (const key of fitting.toReversed()) {
-      const ticket = new KeyFor(this.#cryptography, key, Usage.ticket).decrypt(bytes);
+      const ticket = new UsageKey(this.#cryptography, key, Usage.ticket).decrypt(bytes);
       if (ticket !== null) return ticket;
     }
     // Some keytabs contain only the last 8 bits.

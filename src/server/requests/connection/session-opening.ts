@@ -11,7 +11,7 @@ import { ConnectionThrottle } from "./connection-throttle.ts";
 import type { Connections } from "./connections.ts";
 import { judgeConnectRequest, type ReadOnlyByte, writeConnectResponse, writeSessionRefusal } from "./handshake.ts";
 import type { Leases } from "./leases.ts";
-import type { Orphans } from "./orphaned-writes.ts";
+import type { OrphanedWrites } from "./orphaned-writes.ts";
 import { WordAnswers } from "./word-answers.ts";
 
 /** A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use much memory. */
@@ -26,14 +26,14 @@ export interface OpeningsOptions extends ServingOptions {
 }
 
 /** Handles a connection's first bytes: a four-letter word, or the request for a new or existing session. */
-export class Openings {
+export class SessionOpening {
   readonly words: WordAnswers;
   readonly #options: OpeningsOptions;
   readonly #connections: Connections;
   readonly #throttle: ConnectionThrottle;
   readonly #passwords: SessionPasswords;
   readonly #leases: Leases;
-  readonly #orphans: Orphans;
+  readonly #orphans: OrphanedWrites;
   /** The last move of each open session that this process has applied. */
   readonly #movedAt = new Map<SessionId, Zxid>();
   /** Number of unanswered calls of `Upstream.revalidate` for each session. */
@@ -43,7 +43,7 @@ export class Openings {
   /** Monotonic time in ms until which new clients may wait for a leader. */
   #waitUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: Orphans) {
+  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: OrphanedWrites) {
     this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
     this.#leases = leases;
     this.#orphans = orphans;

@@ -14,7 +14,7 @@ import type { ServingConfig } from "../../../src/server/requests/serving-options
 import type { Upstream, WriteRequest } from "../../../src/server/requests/upstream.ts";
 import type { ApplyResult } from "../../../src/server/tree/apply-result.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
-import { repeatable } from "../../../src/testing/host/cryptography.ts";
+import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
 import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 
@@ -86,7 +86,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
     this.#service = new ClientService({
       database: this.#database,
       environment: new FakeTime(),
-      cryptography: repeatable,
+      cryptography: simCryptography,
       report: ({ level, message }) => assert(level !== "error", message),
       config: { ...CONFIG, ...rules.config },
       counters: new ServerCounters(0),

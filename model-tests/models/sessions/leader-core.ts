@@ -9,7 +9,7 @@ import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts"
 import type { Database } from "../../../src/server/tree/database.ts";
 import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
-import { chained, type PlainRequest, sessionOf } from "./server-part.ts";
+import { chained, type PlainRequest, sessionOf } from "./server-core.ts";
 
 export const TICK_MS = 2000;
 

@@ -1,9 +1,8 @@
 /** The list of all commands. A new command gets a file in this folder and an entry here. */
 import type { Command } from "../command.ts";
-import { CHART_COMMANDS } from "./charts.ts";
 import { ENSEMBLE_COMMANDS } from "./ensemble.ts";
+import { CHART_COMMANDS, MESSAGE_COMMANDS } from "./inspection.ts";
 import { MACHINE_COMMANDS } from "./machine.ts";
-import { MESSAGE_COMMANDS } from "./messages.ts";
 import { MONITOR_COMMANDS } from "./monitor.ts";
 import { SESSION_COMMANDS } from "./sessions.ts";
 import { STATISTICS_COMMANDS } from "./statistics.ts";

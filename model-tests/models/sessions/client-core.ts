@@ -7,7 +7,7 @@ import type { WatchKind } from "../../../src/client/watches.ts";
 import { assert } from "../../../src/common/assert.ts";
 import * as raw from "../../../src/testing/support/raw-requests.ts";
 import type { Core } from "./replayed-part.ts";
-import { framesOf } from "./server-part.ts";
+import { framesOf } from "./server-core.ts";
 
 export const SESSION_TIMEOUT_MS = 4000;
 

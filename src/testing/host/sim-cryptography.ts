@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, createHash, createHmac } from "node:c
 import type { Cryptography } from "../../common/io/cryptography.ts";
 
 /** Real hashes and ciphers, with "random" bytes that are the same in every run. */
-export const repeatable: Cryptography = {
+export const simCryptography: Cryptography = {
   hash: (algorithm, bytes) => createHash(algorithm).update(bytes).digest(),
   hmac: (algorithm, key, bytes) => createHmac(algorithm, key).update(bytes).digest(),
   aesCbc: (direction, key, bytes) => {
