@@ -27,7 +27,7 @@ const COMMON = before("src/server/tree/store");
 const DATA_FILES = [...COMMON, "src/server/tree", "src/server/persistence"];
 const TESTING = [...SERVER, "src/client", "src/testing"];
 /** What all development tools use. */
-const TOOLING = ["src/testing/support", "src/testing/random.ts", "src/cli/command-line.ts", "src/cli/table.ts"];
+const TOOLING = ["src/testing/support", "src/testing/random.ts", "src/cli/(command-line|json-files|table).ts"];
 
 /**
  * A file belongs to the layer with the longest matching path; "src/" stands for all layers in it. A layer without
@@ -35,7 +35,7 @@ const TOOLING = ["src/testing/support", "src/testing/random.ts", "src/cli/comman
  */
 const LAYERS = {
   ...Object.fromEntries(SERVER.map((name) => [name, { imports: before(name), packages: SERVER_PACKAGES[name] }])),
-  "src/common/incidents": { imports: [], packages: [] },
+  "src/common/incidents": { imports: ["src/common"], packages: [] },
   "src/host": { imports: SERVER },
   "src/client": { imports: [...COMMON, "src/client/system"], packages: ["xstate", "diagnostics_channel"] },
   // The client's sockets, clocks and logins, so that it does not depend on the host.
@@ -63,7 +63,16 @@ const LAYERS = {
   },
   "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup"] },
   // Runs servers as processes, and reads their files with the production code for these formats.
-  linearizability: { imports: [...DATA_FILES, ...TOOLING, "src/client", "src/client/system", "model-tests"] },
+  linearizability: {
+    imports: [
+      ...DATA_FILES,
+      ...TOOLING,
+      "src/client",
+      "src/client/system",
+      "src/cli/(four-letter-query|start/free-ports).ts",
+      "model-tests",
+    ],
+  },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability", "bench", "test"] },

@@ -10,7 +10,7 @@ import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { dumpDatabase, dumpModel } from "../../model-tests/models/tree-world.ts";
 import { ZnodeTree } from "../../spec/models/znode-tree.ts";
-import type { SessionId } from "../../spec/vocabulary.ts";
+import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -58,6 +58,7 @@ function treeIn(directory: string): Database {
   const parser = new SnapshotParser(database);
   parser.push(readFileSync(join(files, name)));
   parser.end();
+  database.lastProcessedZxid = Number.parseInt(name.slice("snapshot.".length), 16) as Zxid;
   return database;
 }
 

@@ -4,18 +4,17 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { GrantedTime } from "./cpu-adjusted-clock.ts";
 
 test("the clock runs while processes sleep, but not while they wait for a processor", async () => {
-  // Runs on one processor, with a lower priority than the processes that keep it busy.
-  const busy = (nice: string) => {
-    const child = execa("taskset", ["-c", "0", "nice", "-n", nice, process.execPath, "-e", "for (;;);"], {
-      reject: false,
-    });
+  // All run on one processor; the starved one has a lower priority than the one that keeps it busy.
+  const start = (nice: string, script: string) => {
+    const child = execa("taskset", ["-c", "0", "nice", "-n", nice, "sh", "-c", script], { reject: false });
     onTestFinished(() => void child.kill("SIGKILL"));
     return child.pid!;
   };
-  const starved = busy("19");
-  busy("0");
+  const sleeping = start("0", "exec sleep 60");
+  const starved = start("19", "while :; do :; done");
+  start("0", "while :; do :; done");
   await wait(300);
-  const [own, theirs] = [new GrantedTime(() => [process.pid]), new GrantedTime(() => [starved])];
+  const [own, theirs] = [new GrantedTime(() => [sleeping]), new GrantedTime(() => [starved])];
   for (const time of [own, theirs]) time.nowMs();
   await wait(500);
   // The kernel adds a wait when it ends, which may take more than one interval if other processes are busy too.

@@ -18,7 +18,7 @@ test.for(ZAB_CHECKS.filter(({ name }) => name === "mc10"))("$name holds", async 
 
 /**
  * A state that mc1/whole found: a truncation corrects a currentEpoch that is behind the log, and the leader is lost at
- * that moment. Each step as printed by `story.ts`.
+ * that moment. Each step as printed by `trace-display.ts`.
  */
 const EPOCH_PUT_RIGHT = `
 elect s1 by s1 s2

@@ -37,7 +37,7 @@ beforeAll(async () => {
   writeAliases(join(place, "aliases"), tarball);
   const aliases = ["node-zookeeper-client", "zookeeper"].map((name) => `${name}@file:${join(place, "aliases", name)}`);
   await install(project, tarball, ...aliases);
-});
+}, 180_000);
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 

@@ -1,6 +1,8 @@
 /** Judges a history of another system: searches for an order of the operations that its model allows. */
+
+import type { Entry } from "../search/problem.ts";
 import { BUDGETS, rotate } from "../search/search.ts";
-import { type Entry, Search } from "../search/wgl.ts";
+import { Search } from "../search/wgl.ts";
 import { describeForeign, isRead, nameOf } from "./describe.ts";
 import { parseEdnHistory } from "./edn.ts";
 import { type ForeignOperation, operationsOf } from "./events.ts";

@@ -6,8 +6,7 @@
 import { MODES } from "../../history/format.ts";
 import { Op, type Operations, Outcome } from "../../history/operations.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
-import type { Entry } from "./wgl.ts";
-import type { Step } from "./znode-model.ts";
+import type { Entry, Step } from "./problem.ts";
 
 /** An entry whose dependencies are not determined yet. */
 export type Bound = { -readonly [K in keyof Entry]: Entry[K] };

@@ -12,21 +12,10 @@ import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type Bound, bind, UNBOUND } from "./dependencies.ts";
-import type { Partition } from "./partitions.ts";
-import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
+import { isEphemeral, isSequential, type Partition, parentOf } from "./partitions.ts";
+import type { Entry, Problem, Step } from "./problem.ts";
 import { shownIn } from "./seen-values.ts";
 import type { SessionEnd } from "./session-ends.ts";
-import type { Entry } from "./wgl.ts";
-import type { Step } from "./znode-model.ts";
-
-export interface Problem {
-  readonly name: string;
-  readonly entries: readonly Entry[];
-  readonly steps: readonly Step[];
-  readonly given: ReadonlySet<string>;
-  /** Why the partition cannot be judged; null if it can. */
-  readonly blind: string | null;
-}
 
 /** Errors that follow from the state of the tree. Other errors only mean that nothing happened, and are ignored. */
 const DECIDED = new Set(["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"]);

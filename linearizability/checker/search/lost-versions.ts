@@ -4,9 +4,8 @@
  * would be noticed only thousands of operations later, after trying all orders in between.
  */
 import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import type { Entry, Step } from "./problem.ts";
 import { lastingIn } from "./seen-versions.ts";
-import type { Entry } from "./wgl.ts";
-import type { Step } from "./znode-model.ts";
 
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 

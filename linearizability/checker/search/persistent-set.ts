@@ -4,7 +4,7 @@
  * others can be ordered later without missing a solution (a persistent set, as in partial-order reduction). Znodes
  * connected only by a multi are thereby searched almost as fast as separate ones.
  */
-import type { Entry } from "./wgl.ts";
+import type { Entry } from "./problem.ts";
 
 const NONE = -1;
 

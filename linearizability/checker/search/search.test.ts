@@ -9,8 +9,9 @@ import { LegalWorld } from "../self-test/legal-world.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
 import { Stage } from "../self-test/simulated-ensemble.ts";
+import type { Entry } from "./problem.ts";
 import { checkBySearch } from "./search.ts";
-import { type Entry, Search } from "./wgl.ts";
+import { Search } from "./wgl.ts";
 
 function setData(path: string, data: string) {
   return { op: "setData", args: { path, data, version: -1 } } as const;

@@ -6,8 +6,9 @@
 import type { History } from "../../history/history.ts";
 import { describeOp } from "../describe.ts";
 import type { Doubt, Violation } from "../violation.ts";
-import { type Problem, problemOf, syncsBefore } from "./entries.ts";
+import { problemOf, syncsBefore } from "./entries.ts";
 import { partition } from "./partitions.ts";
+import type { Problem } from "./problem.ts";
 import { sessionEnds } from "./session-ends.ts";
 import { Search } from "./wgl.ts";
 import { ZnodeModel } from "./znode-model.ts";

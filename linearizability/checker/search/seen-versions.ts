@@ -3,11 +3,10 @@
  * deleted has each version once, so all operations that saw a version must be ordered before the next update. Without
  * this rule, the search would notice a premature update only much later, after trying all orders in between.
  */
-import type { SubOperation } from "../../history/format.ts";
-import { MODES } from "../../history/format.ts";
+import { MODES, type SubOperation } from "../../history/format.ts";
 import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { isEphemeral, isSequential } from "./partitions.ts";
-import type { Step } from "./znode-model.ts";
+import type { Step } from "./problem.ts";
 
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 

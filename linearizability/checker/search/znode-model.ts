@@ -6,20 +6,12 @@
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
 import { isWrite, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
-import type { Problem } from "./entries.ts";
 import { LostVersions } from "./lost-versions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
+import type { Problem, Step } from "./problem.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { mix } from "./state-cache.ts";
 import type { Model } from "./wgl.ts";
-
-/** A step of an entry: an operation of the history, or the end of a session. */
-export type Step =
-  | { readonly kind: "op"; readonly op: number }
-  /** The statements of a split list about this partition. */
-  | { readonly kind: "told"; readonly there: readonly string[]; readonly gone: readonly string[] }
-  /** `certain`: the session certainly ended; otherwise the end is ordered only if it deletes something. */
-  | { readonly kind: "end"; readonly session: number; readonly certain: boolean };
 
 interface Node {
   readonly path: string;

@@ -37,6 +37,8 @@ export function play(script: string, twin: Twin): Played {
 }
 
 const SERVERS = [1, 2, 3];
+/** The fields that the result of any operation needs, besides path and Stat. */
+const EMPTY_RESULTS = { data: "", children: [], acl: [], results: [] };
 
 class Player {
   readonly #twin: Twin;
@@ -186,7 +188,7 @@ class Player {
       case "ok":
         line.kind = "ok";
         delete line["err"];
-        line.res = { data: "", path: pathOf(asking!), stat: { ...this.#statFor(asking!, line["zxid"] as number) } };
+        line.res = { ...EMPTY_RESULTS, path: pathOf(asking!), stat: this.#statFor(asking!, line["zxid"] as number) };
         return;
       case "zxid":
       case "xid":

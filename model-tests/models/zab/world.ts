@@ -23,7 +23,8 @@ import {
 import { Member, type ZabParts } from "./server/member.ts";
 import { type ElectionOutput, type GhostOutput, type ServerOutput, SLOTS, type Slot } from "./server/outputs.ts";
 import { ServerMachine } from "./server/server-machine.ts";
-import { type Charts, type ServerEvent, serverView } from "./server/server-state.ts";
+import type { Charts, ServerEvent } from "./server/server-state.ts";
+import { serverView } from "./server/server-view.ts";
 import type { UpPacket } from "./server/values.ts";
 
 /** Decides, from a server's local state and an event, whether the timing of that step makes no difference. */

@@ -1,7 +1,13 @@
 /** A shell with its connection and history, which executes command lines (ZooKeeperMain). */
 import { formatSessionId } from "../../../spec/vocabulary.ts";
-import type { ClientProtection } from "../../host/config/client-configuration.ts";
-import { type ClientPhase, connect, type SessionId, type WatchedEvent, type ZooKeeper } from "../index.ts";
+import {
+  type ClientPhase,
+  type ConnectOptions,
+  connect,
+  type SessionId,
+  type WatchedEvent,
+  type ZooKeeper,
+} from "../index.ts";
 import type { CommandScope } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
 import { CliError, COMMAND_NOT_FOUND, parseArguments, splitLine } from "./line-syntax.ts";
@@ -9,7 +15,7 @@ import { errorText, eventText } from "./output-format.ts";
 
 export interface ShellOptions {
   /** TLS options and credentials. */
-  readonly protection?: ClientProtection;
+  readonly protection?: Pick<ConnectOptions, "tls" | "sasl">;
   readonly server: string;
   readonly timeoutMs: number;
   readonly readOnly: boolean;
