@@ -71,7 +71,7 @@ export default createMachine({
             ]
           },
           {
-            "guard": "fromOtherList"
+            "guard": "fromOtherConfiguration"
           },
           {
             "guard": "ignorable"

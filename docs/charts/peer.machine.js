@@ -266,7 +266,7 @@ export default createMachine({
                 "target": "#peer.settling"
               }
             ],
-            "HANDED_OVER": [
+            "LEADERSHIP_TRANSFERRED": [
               {
                 "target": "#peer.settling"
               }

@@ -128,9 +128,9 @@ export default createMachine({
           "id": "server-connection.established.reading",
           "description": "All requests are accepted.",
           "on": {
-            "HELD_BACK": [
+            "PAUSED": [
               {
-                "target": "#server-connection.established.heldBack",
+                "target": "#server-connection.established.paused",
                 "actions": [
                   "connection.pause"
                 ]
@@ -173,11 +173,11 @@ export default createMachine({
             ]
           }
         },
-        "heldBack": {
-          "id": "server-connection.established.heldBack",
+        "paused": {
+          "id": "server-connection.established.paused",
           "description": "The client reads too slowly or sends too much. Nothing more is read until it has received its replies.",
           "on": {
-            "LET_GO": [
+            "RESUMED": [
               {
                 "target": "#server-connection.established.reading",
                 "actions": [

@@ -13,7 +13,7 @@ import type { History } from "../../history/history.ts";
 import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type Bound, bind, UNBOUND } from "./dependencies.ts";
 import { isEphemeral, isSequential, type Partition, parentOf } from "./partitions.ts";
-import type { Entry, Problem, Step } from "./problem.ts";
+import type { Problem, Step } from "./problem.ts";
 import { shownIn } from "./seen-values.ts";
 import type { SessionEnd } from "./session-ends.ts";
 

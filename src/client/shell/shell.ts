@@ -1,8 +1,8 @@
 /** A shell with its connection and history, which executes command lines (ZooKeeperMain). */
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import {
+  type ClientOptions,
   type ClientPhase,
-  type ConnectOptions,
   connect,
   type SessionId,
   type WatchedEvent,
@@ -15,7 +15,7 @@ import { errorText, eventText } from "./output-format.ts";
 
 export interface ShellOptions {
   /** TLS options and credentials. */
-  readonly protection?: Pick<ConnectOptions, "tls" | "sasl">;
+  readonly protection?: Pick<ClientOptions, "tls" | "sasl">;
   readonly server: string;
   readonly timeoutMs: number;
   readonly readOnly: boolean;
