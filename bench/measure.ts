@@ -10,7 +10,7 @@ import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, RESULTS } from "./paths.ts";
 import { hottest } from "./profile.ts";
 import { goalsOf, goalsTable } from "./report/goals.ts";
-import { page } from "./report/page.ts";
+import { page } from "./report/page.tsx";
 import { clock, Progress } from "./report/progress.ts";
 import { table } from "./report/table.ts";
 import { BenchResult, thisMachine } from "./results.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { chosen, SCENARIOS } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
-import { page } from "./page.ts";
+import { page } from "./page.tsx";
 import { logTicks, niceTicks } from "./svg.ts";
 import { table } from "./table.ts";
 

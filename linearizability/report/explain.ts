@@ -10,7 +10,7 @@ import type { Noted } from "../history/history.ts";
 import { isWrite, type Operations } from "../history/operations.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { surroundingsOf } from "./nearby-events.ts";
-import { moment } from "./svg.ts";
+import { moment } from "./numbers.ts";
 
 /** Number of operations in a story of about a dozen lines; earlier ones are summarized as "… after N earlier ones". */
 const STORY_OPS = 6;

@@ -6,7 +6,7 @@ import { describeOp } from "../checker/describe.ts";
 import { isRecordBroken } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { historyLines } from "./history-lines.ts";
-import { pageOf } from "./page.ts";
+import { pageOf } from "./page.tsx";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";

@@ -3,8 +3,8 @@ import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { Outcome } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
-import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.ts";
-import { moment } from "./svg.ts";
+import { moment } from "./numbers.ts";
+import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";
 
 const OUTCOME_NAMES = { [Outcome.ok]: "ok", [Outcome.fail]: "fail", [Outcome.info]: "info" } as const;
 

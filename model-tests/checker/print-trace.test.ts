@@ -3,7 +3,7 @@ import { explore } from "./explorer.ts";
 import { always } from "./model.ts";
 import { plainModel } from "./plain-model.ts";
 import { printTrace } from "./print-trace.ts";
-import { sequenceDiagramHtml } from "./sequence-diagram.ts";
+import { sequenceDiagramHtml } from "./sequence-diagram.tsx";
 
 interface Mail {
   readonly sent: number;

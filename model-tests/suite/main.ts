@@ -17,7 +17,7 @@ import { randomWalks } from "../checker/random-walk.ts";
 import { ReplayFile } from "../checker/replay-file.schema.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
 import { type MutantResult, runMutants } from "../checker/run-mutants.ts";
-import { sequenceDiagramHtml } from "../checker/sequence-diagram.ts";
+import { sequenceDiagramHtml } from "../checker/sequence-diagram.tsx";
 import type { Counterexample } from "../checker/trace.ts";
 import { CHECKS, MUTANTS } from "./checks.ts";
 import { FAMILIES, killersOf } from "./killers.ts";

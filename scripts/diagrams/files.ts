@@ -10,10 +10,10 @@ import { drawnChart } from "./chart-model.ts";
 import { CoverageData, coverageOf, NO_COVERAGE, NO_COVERAGE_DATA } from "./coverage.ts";
 import { drawMachine, type Picture } from "./draw.ts";
 import { legendMachine, legendSources } from "./legend.ts";
-import { type DrawnEntry, page } from "./page.ts";
+import { type DrawnEntry, page } from "./page.tsx";
 import { mermaidSource, scxmlSource, statelySource } from "./portable.ts";
 import { specAnchor, specFiles } from "./spec-lines.ts";
-import { type SourceOf, standaloneSvg } from "./svg.ts";
+import { type SourceOf, standaloneSvg } from "./svg.tsx";
 
 export const COVERAGE_FILE = "coverage.json";
 

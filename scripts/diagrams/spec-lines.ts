@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DrawnState } from "./chart-model.ts";
-import { escaped } from "./svg.ts";
+import { escaped } from "./svg.tsx";
 
 const COMPILED = import.meta.dirname.includes(join("build", "scripts"));
 const SPEC = join(import.meta.dirname, COMPILED ? "../../.." : "../..", "spec");

@@ -7,7 +7,7 @@ import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import { JSON_FILE, PAGE_FILE, STORY_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
-import { foreignPage } from "./page-foreign.ts";
+import { foreignPage } from "./foreign-page.tsx";
 
 export interface ForeignReport {
   readonly page: string;

@@ -2,9 +2,9 @@
 import type { Result } from "../checker/check-history.ts";
 import type { LanesData } from "./lanes.ts";
 import { LANES_SCRIPT } from "./lanes-script.ts";
-import { type Drawing, smallDiagram } from "./small-diagram.ts";
+import { escaped, whole } from "./numbers.ts";
+import { type Drawing, smallDiagram } from "./small-diagram.tsx";
 import { STYLE } from "./style.ts";
-import { escaped, whole } from "./svg.ts";
 
 /** A self-contained HTML file. `sections`: HTML. */
 export function documentOf(title: string, sections: readonly string[]): string {

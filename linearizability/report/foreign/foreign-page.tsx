@@ -4,9 +4,9 @@ import { describeAnswer, describeForeign, describeRequest, nameOf } from "../../
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf, window } from "../lanes.ts";
-import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "../page-parts.ts";
-import type { Drawing } from "../small-diagram.ts";
-import { whole } from "../svg.ts";
+import { whole } from "../numbers.ts";
+import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "../page-parts.tsx";
+import type { Drawing } from "../small-diagram.tsx";
 import { type ForeignExplanation, linesOf } from "./explain-foreign.ts";
 
 /** Width of one line of the history in the lanes, in µs. */

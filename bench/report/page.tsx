@@ -2,7 +2,7 @@
 import type { GoalResult, Machine, Measurement } from "../results.ts";
 import type { LoadScenario, Scenario } from "../scenarios.ts";
 import { STYLE } from "./page-style.ts";
-import { cpuPerOperation, failoverTimelines, latencyPercentiles, type Plot, throughputByReads } from "./plots.ts";
+import { cpuPerOperation, failoverTimelines, latencyPercentiles, type Plot, throughputByReads } from "./plots.tsx";
 import { escaped } from "./svg.ts";
 import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 

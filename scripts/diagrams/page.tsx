@@ -5,7 +5,7 @@ import { EVENT_SOURCES, type EventSource } from "../../spec/event-sources.ts";
 import { COVERAGE_SOURCES, type CoverageData, type CoverageSource, SOURCE_WORDS } from "./coverage.ts";
 import type { Picture } from "./draw.ts";
 import { type SpecFile, specAnchor, specText } from "./spec-lines.ts";
-import { escaped, inlineSvg, SOURCE_INK, type SourceOf, SVG_PRELUDE } from "./svg.ts";
+import { escaped, inlineSvg, SOURCE_INK, type SourceOf, SVG_PRELUDE } from "./svg.tsx";
 
 export interface DrawnEntry {
   readonly chart: Chart;

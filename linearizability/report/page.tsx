@@ -2,12 +2,12 @@
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { OPS, Outcome } from "../history/operations.ts";
-import { chartsOf, recoveryTable } from "./charts.ts";
+import { chartsOf, recoveryTable } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";
-import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "./page-parts.ts";
+import { clock, escaped, moment, whole } from "./numbers.ts";
+import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "./page-parts.tsx";
 import { drawingOf } from "./run-diagram.ts";
-import { clock, escaped, moment, whole } from "./svg.ts";
 
 const MAX_OTHERS = 40;
 

@@ -3,7 +3,7 @@
  * answers is correct, but distances are not to scale, so that all texts are readable. The numbers are positions in the
  * longest valid order.
  */
-import { escaped, line, n, rect, text } from "./svg.ts";
+import { escaped, line, n, rect, text } from "./numbers.ts";
 
 const LEFT = 92;
 const TOP = 46;

@@ -1,8 +1,8 @@
 /** Plots of throughput and latency over time, with faults in the background and leaders below. */
 import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
+import { clock, escaped, line, rect, step, text, whole } from "./numbers.ts";
 import { type Reign, reignsOf, type Series, seriesOf } from "./series.ts";
-import { clock, escaped, line, rect, step, text, whole } from "./svg.ts";
 
 const WIDTH = 1240;
 const LEFT = 64;
