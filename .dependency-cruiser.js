@@ -27,7 +27,12 @@ const COMMON = before("src/server/tree/store");
 const DATA_FILES = [...COMMON, "src/server/tree", "src/server/persistence"];
 const TESTING = [...SERVER, "src/client", "src/testing"];
 /** What all development tools use. */
-const TOOLING = ["src/testing/support", "src/testing/random.ts", "src/cli/(command-line|json-files|table).ts"];
+const TOOLING = [
+  "src/testing/support",
+  "src/web/report",
+  "src/testing/random.ts",
+  "src/cli/(command-line|json-files|table).ts",
+];
 
 /**
  * A file belongs to the layer with the longest matching path; "src/" stands for all layers in it. A layer without
@@ -48,6 +53,8 @@ const LAYERS = {
   "src/testing/system": { imports: ["src/testing"] },
   "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },
   "src/web": { imports: [...COMMON, "src/common/incidents", "src/client", "src/client/shell", "src/testing"] },
+  // The frame of generated pages. It needs development packages, so nothing that is shipped may import it.
+  "src/web/report": { imports: ["src/testing/support"] },
   "src/cli/backup": { imports: [...DATA_FILES, "src/server/tree/store", "src/client"], packages: [] },
   "src/cli": {
     imports: [

@@ -10,7 +10,6 @@ import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, RESULTS } from "./paths.ts";
 import { hottest } from "./profile.ts";
 import { goalsOf, goalsTable } from "./report/goals.ts";
-import { page } from "./report/page.tsx";
 import { clock, Progress } from "./report/progress.ts";
 import { table } from "./report/table.ts";
 import { BenchResult, thisMachine } from "./results.ts";
@@ -43,14 +42,15 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const goals =
     names[1] === "zookeeper" || options.set === "goals" ? goalsOf(measurements, OURS, "zookeeper", options.tls) : [];
   if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
-  writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
+  await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
   if (profileDir !== null) say(hottest(profileDir));
   return Number(process.exitCode ?? 0);
 }
 
-function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): void {
+async function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): Promise<void> {
   writeJsonFile(BenchResult, out, result, 1);
   const html = out.replace(/(\.json)?$/, ".html");
+  const { page } = await import("./report/page.tsx");
   writeFileSync(html, page({ ...result, scenarios }));
   say(`\nWritten: ${out}\n         ${html}`);
 }

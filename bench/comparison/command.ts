@@ -12,7 +12,7 @@ import { Baseline, Comparison, thisMachine } from "../results.ts";
 import { revision, zoetrope } from "../systems/system.ts";
 import { compare } from "./compare.ts";
 import { entryOf, remember } from "./history.ts";
-import { changesTable, comparisonPage, conclusionOf } from "./report.ts";
+import { changesTable, conclusionOf } from "./report.ts";
 import { buildRevision, commitOf } from "./revision.ts";
 
 /** @returns the exit code */
@@ -46,11 +46,11 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   say(`\n${changesTable(changes)}\n\n${text}`);
   const out = resolve(options.out ?? join(RESULTS, `${date.replaceAll(":", "-")}.json`));
   const html = out.replace(/(\.json)?$/, ".html");
-  const machine = thisMachine();
+  const comparison = { date, machine: thisMachine(), now: ours.title, before: before.title, changes };
   mkdirSync(dirname(out), { recursive: true });
-  writeJsonFile(Comparison, out, { date, machine, now: ours.title, before: before.title, changes }, 1);
-  const where = `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}`;
-  writeFileSync(html, comparisonPage({ date, machine: where, now: ours.title, before: before.title, changes }));
+  writeJsonFile(Comparison, out, comparison, 1);
+  const { comparisonPage } = await import("./comparison-page.tsx");
+  writeFileSync(html, comparisonPage(comparison));
   if (!isDirect) remember(HISTORY, entryOf(changes, { date, revision: revision(CHECKOUT), against: before.title }));
   say(`\nWritten: ${out}\n         ${html}`);
   return exitCode;

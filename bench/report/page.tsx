@@ -1,100 +1,110 @@
 /** A self-contained HTML page for one run: plots first, then all numbers. */
-import type { GoalResult, Machine, Measurement } from "../results.ts";
-import type { LoadScenario, Scenario } from "../scenarios.ts";
-import { STYLE } from "./page-style.ts";
-import { cpuPerOperation, failoverTimelines, latencyPercentiles, type Plot, throughputByReads } from "./plots.tsx";
-import { escaped } from "./svg.ts";
+import type { ComponentChildren } from "preact";
+import { htmlDocument, REPORT_STYLE, Section, Swatch, Table } from "../../src/web/report/document.tsx";
+import type { BenchResult, Machine } from "../results.ts";
+import { CpuPerOperation, colourOf, Failovers, Latencies, type Run, ThroughputByReads } from "./plots.tsx";
 import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 
-export interface PageInput {
+const STYLE = `${REPORT_STYLE}
+:root { color-scheme: light dark; }
+tr.continued td { border: 0; padding-top: 0; }
+tr.slower td { color: var(--bad); font-weight: 600; } tr.faster td { color: var(--good); font-weight: 600; }
+`;
+
+interface Head {
+  readonly title: string;
   readonly date: string;
   readonly machine: Machine;
-  readonly systems: readonly { readonly name: string; readonly title: string }[];
-  readonly scenarios: readonly Scenario[];
-  readonly measurements: readonly Measurement[];
-  readonly goals: readonly GoalResult[];
+  /** One line about each system. */
+  readonly about: readonly string[];
 }
 
-/** Scenarios with a plot of their percentiles, in this order. */
-const LATENCY = [/^3-open/, /^3-1x1-r0$/, /^1-open/, /^1-50x1-r100$/, /^1-50x1-r0$/];
-
-export function page(input: PageInput): string {
-  const { date, machine, systems, scenarios, measurements, goals } = input;
-  const names = systems.map(({ name }) => name);
-  const legend = systems.map(
-    ({ name, title }, i) => `<li><i class="s${i}"></i><b>${escaped(name)}</b> ${escaped(title)}</li>`,
+export function benchDocument({ title, date, machine, about }: Head, body: ComponentChildren): string {
+  const where = `${date.slice(0, 16).replace("T", " ")} UTC · ${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}`;
+  return htmlDocument(
+    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: STYLE },
+    <main>
+      <header>
+        <h1>{title}</h1>
+        {[where, ...about].map((line) => (
+          <p>{line}</p>
+        ))}
+      </header>
+      {body}
+    </main>,
   );
-  const head = `${escaped(machine.cpu)}, ${machine.cores} cores, Linux ${escaped(machine.kernel)}`;
-  return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<title>Zoetrope bench, ${date.slice(0, 10)}</title><style>${STYLE}</style></head><body><main>
-<header><h1>Zoetrope bench</h1><p>${date.slice(0, 16).replace("T", " ")} UTC · ${head}</p><ul class="legend">${legend.join("")}</ul></header>
-${goalsSection(goals)}
-${figures([throughputByReads(scenarios, names, measurements)])}
-${latencySection(scenarios, names, measurements)}
-${figures([failoverTimelines(names, measurements), cpuPerOperation(scenarios, names, measurements)])}
-${loadSection(scenarios, names, measurements)}
-${eventSection(scenarios, measurements)}
-</main></body></html>
-`;
 }
 
-function figures(plots: readonly (Plot | null)[]): string {
-  return plots
-    .filter((plot) => plot !== null)
-    .map(({ title, note, svg }) => `<section><h2>${escaped(title)}</h2><p>${escaped(note)}</p>${svg}</section>`)
-    .join("\n");
-}
-
-function latencySection(scenarios: readonly Scenario[], names: readonly string[], all: readonly Measurement[]): string {
-  const wanted = LATENCY.flatMap((pattern) =>
-    scenarios.filter((s): s is LoadScenario => s.kind === "load" && pattern.test(s.name)),
+export function page(result: BenchResult & Pick<Run, "scenarios">): string {
+  const run = { ...result, systems: result.systems.map(({ name }) => name) };
+  return benchDocument(
+    { ...result, title: "Zoetrope bench", about: result.systems.map(({ name, title }) => `${name}: ${title}`) },
+    <>
+      <Goals goals={result.goals} />
+      <ThroughputByReads {...run} />
+      <Latencies {...run} />
+      <Failovers {...run} />
+      <CpuPerOperation {...run} />
+      <Loads {...run} />
+      <Events {...run} />
+    </>,
   );
-  const plots = wanted.map((scenario) => latencyPercentiles(scenario, names, all)).filter((plot) => plot !== null);
-  if (plots.length === 0) return "";
-  const shown = plots
-    .slice(0, 4)
-    .map(({ title, svg }) => `<figure><figcaption>${escaped(title)}</figcaption>${svg}</figure>`);
-  return `<section><h2>Latency percentiles</h2><p>Each nine takes the same room. A fixed load is sent on schedule whatever the server does, and latency counts from when a request was due.</p><div class="pair">${shown.join("")}</div></section>`;
 }
 
-function goalsSection(goals: readonly GoalResult[]): string {
-  if (goals.every(({ met }) => met === null)) return "";
-  const rows = goals.map(({ what, goal, measured, met }) => {
-    const verdict = met === null ? "" : met ? `<span class="met">met</span>` : `<span class="missed">missed</span>`;
-    return `<tr><td>${escaped(what)}</td><td>${escaped(goal)}</td><td>${escaped(measured)}</td><td>${verdict}</td></tr>`;
-  });
-  return `<section><h2>Goals</h2><table class="goals"><tr><th>what</th><th>goal</th><th>measured</th><th></th></tr>${rows.join("")}</table></section>`;
-}
-
-function loadSection(scenarios: readonly Scenario[], names: readonly string[], all: readonly Measurement[]): string {
-  const rows = scenarios.flatMap(({ name, title }) =>
-    names
-      .filter((system) => loadsOf(all, name, system).length > 0)
-      .map((system, i) => {
-        const cells = COLUMNS.map((column) => `<td>${cell(column, loadsOf(all, name, system))}</td>`).join("");
-        const head = i === 0 ? escaped(title) : "";
-        return `<tr class="${i === 0 ? "first" : ""}"><td>${head}</td><td><i class="s${names.indexOf(system)}"></i>${escaped(system)}</td>${cells}</tr>`;
-      }),
+function Goals({ goals }: Pick<BenchResult, "goals">) {
+  if (goals.every(({ met }) => met === null)) return null;
+  const rows = goals.map(({ what, goal, measured, met }) => ({
+    cells: [what, goal, measured, met !== null && <b class={met ? "good" : "bad"}>{met ? "met" : "missed"}</b>],
+  }));
+  return (
+    <Section title="Goals">
+      <Table head={["what", "goal", "measured", ""]} rows={rows} />
+    </Section>
   );
-  if (rows.length === 0) return "";
-  const heads = COLUMNS.map(({ head }) => `<th>${head}</th>`).join("");
-  return `<section><h2>Load</h2><p>Medians over the rounds. CPU/op is of all servers together, stall the longest of any event loop, steps/k the steps of charts per 1,000 requests, load CPU the generator's share of a core.</p><div class="scroll"><table class="numbers"><tr><th></th><th></th>${heads}</tr>${rows.join("")}</table></div></section>`;
 }
 
-function eventSection(scenarios: readonly Scenario[], all: readonly Measurement[]): string {
+/** Rows of a table, of which only the first shows the title. */
+function titled(title: string, rows: readonly (readonly ComponentChildren[])[]) {
+  return rows.map((cells, i) =>
+    i === 0 ? { cells: [title, ...cells] } : { cells: ["", ...cells], class: "continued" },
+  );
+}
+
+function Loads({ scenarios, systems, measurements }: Run) {
   const rows = scenarios.flatMap(({ name, title }) => {
-    const measured = eventsOf(all, name);
-    const systems = [...new Set(measured.map((m) => m.system))];
-    const figureNames = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
-    return figureNames.map((figure, i) => {
-      const values = systems.map((system) => {
-        const found = figureOf(measured, system, figure);
-        return found === null ? "" : `${escaped(system)} <b>${inUnit(found.value, found.unit)}</b>`;
-      });
-      return `<tr class="${i === 0 ? "first" : ""}"><td>${i === 0 ? escaped(title) : ""}</td><td>${escaped(figure)}</td><td>${values.join(" &nbsp; ")}</td></tr>`;
-    });
+    const measured = systems.filter((system) => loadsOf(measurements, name, system).length > 0);
+    const cellsOf = (system: string) => [
+      [<Swatch colour={colourOf(systems, system)} />, system],
+      ...COLUMNS.map((column) => cell(column, loadsOf(measurements, name, system))),
+    ];
+    return titled(title, measured.map(cellsOf));
   });
-  if (rows.length === 0) return "";
-  return `<section><h2>Events</h2><table>${rows.join("")}</table></section>`;
+  if (rows.length === 0) return null;
+  return (
+    <Section
+      title="Load"
+      note="Medians over the rounds. CPU/op is of all servers together, stall the longest of any event loop, steps/k the steps of charts per 1,000 requests, load CPU the generator's share of a core."
+    >
+      <Table head={["", "", ...COLUMNS.map(({ head }) => head)]} rows={rows} numbersFrom={2} />
+    </Section>
+  );
+}
+
+function Events({ scenarios, systems, measurements }: Run) {
+  const rows = scenarios.flatMap(({ name, title }) => {
+    const measured = eventsOf(measurements, name);
+    const figures = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
+    const valuesOf = (figure: string) =>
+      systems.map((system) => figureOf(measured, system, figure)).map((it) => it && inUnit(it.value, it.unit));
+    return titled(
+      title,
+      figures.map((figure) => [figure, ...valuesOf(figure)]),
+    );
+  });
+  if (rows.length === 0) return null;
+  return (
+    <Section title="Events">
+      <Table head={["", "", ...systems]} rows={rows} numbersFrom={2} />
+    </Section>
+  );
 }

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { comparisonPage } from "../comparison/comparison-page.tsx";
 import { chosen, SCENARIOS } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
 import { page } from "./page.tsx";
-import { logTicks, niceTicks } from "./svg.ts";
 import { table } from "./table.ts";
 
 const scenarios = chosen("standard", []);
@@ -35,7 +35,7 @@ test("goals are met, missed or not measured", () => {
 });
 
 test("the page contains its plots, and no number is missing", () => {
-  const systems = ["zoetrope", "zookeeper"].map((name) => ({ name, title: `${name} <1>` }));
+  const systems = ["zoetrope", "zookeeper"].map((name) => ({ name, title: `${name} </script><b>` }));
   const machine = { cpu: "a & b", cores: 2, kernel: "6", node: "v20" };
   const goals = goalsOf(measurements, "zoetrope", "zookeeper");
   const html = page({ date: "2026-01-02T03:04", machine, systems, scenarios, measurements, goals });
@@ -49,13 +49,27 @@ test("the page contains its plots, and no number is missing", () => {
   }
   expect(html).not.toMatch(/NaN|undefined|Infinity/);
   expect(html).toContain("a &amp; b");
+  expect(html).not.toContain("</script>");
+
   expect(html.match(/<svg/g)?.length).toBe(8);
 });
 
-test("ticks are round and enclose the values", () => {
-  expect(niceTicks(870_000, 5)).toEqual([0, 200_000, 400_000, 600_000, 800_000, 1_000_000]);
-  expect(logTicks(30, 400)).toEqual([20, 50, 100, 200, 500]);
-  expect(logTicks(30, 4_000_000)).toEqual([10, 100, 1000, 10_000, 100_000, 1_000_000, 10_000_000]);
+test("the page of a comparison shows every figure, also one that could not be measured", () => {
+  const slower = {
+    name: "<b>reads",
+    now: 3,
+    before: 2,
+    unit: "µs",
+    change: 0.5,
+    error: 0.02,
+    verdict: "slower",
+  } as const;
+  const unknown = { ...slower, name: "writes", change: Number.NaN, error: Number.NaN, verdict: "undecided" } as const;
+  const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
+  const html = comparisonPage({ date: "2026-01-02T03:04", machine, now: "a", before: "b", changes: [slower, unknown] });
+  expect(html).toContain("REGRESSION: &lt;b>reads costs +50.0 % (± 4.0 %)");
+  expect(html).toContain("UNDECIDED");
+  expect(html).not.toMatch(/NaN|undefined|Infinity|<b>reads/);
 });
 
 test("scenario names are unique, and a full name selects only that scenario", () => {

@@ -43,18 +43,18 @@ const command = commandLine(
 
 type Options = OptionsOf<typeof command>;
 
-function main(paths: readonly string[], options: Options): number {
+async function main(paths: readonly string[], options: Options): Promise<number> {
   const { model, format, under } = options;
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
   if (options.speed) return measureSpeed(print);
   if (model !== undefined)
-    return worst(paths.map((file) => foreign(file, { model, format: format ?? DEFAULT_FORMATS[model] })));
+    return worst(paths, (file) => foreign(file, { model, format: format ?? DEFAULT_FORMATS[model] }));
   const runs = paths.length > 0 ? paths : [newestRun(under) ?? smokeRun(under)];
-  return worst(runs.map((path) => (path === null ? "unknown" : one(path, options))));
+  return worst(runs, async (path) => (path === null ? "unknown" : one(path, options)));
 }
 
-function one(path: string, { blackBox, traces }: Options): Result {
+async function one(path: string, { blackBox, traces }: Options): Promise<Result> {
   print(path);
   try {
     const run = openRun(path);
@@ -62,7 +62,7 @@ function one(path: string, { blackBox, traces }: Options): Result {
     const judgement = checkRun(run, { traces, progress: progressOf(), ...(blackBox ? { box: "black" } : {}) });
     const lines = linesOf(judgement);
     print(lines.slice(0, -1).join("\n"));
-    print(`report: ${report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`);
+    print(`report: ${await report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`);
     print(lines.at(-1)!);
     return judgement.verdict;
   } catch (error) {
@@ -80,15 +80,15 @@ function progressOf(): (text: string) => void {
 }
 
 /** If the page cannot be written, the verdict is still reported. */
-function report(judgement: Judgement, folder: string): string {
+async function report(judgement: Judgement, folder: string): Promise<string> {
   try {
-    return writeReport(judgement, folder);
+    return await writeReport(judgement, folder);
   } catch (error) {
     return `none, ${(error as Error).message}`;
   }
 }
 
-function foreign(file: string, kind: Foreign): Result {
+async function foreign(file: string, kind: Foreign): Promise<Result> {
   const started = performance.now();
   try {
     const { broken, ...judged } = checkForeign(readFileSync(file, "utf8"), kind.model, kind.format);
@@ -99,7 +99,7 @@ function foreign(file: string, kind: Foreign): Result {
       for (const line of why) print(`  ${line}`);
       return verdict;
     }
-    const { page, story } = foreignReport(file, kind, { ...judged, broken });
+    const { page, story } = await foreignReport(file, kind, { ...judged, broken });
     for (const line of story) print(`  ${line}`);
     print(`report: ${page}`);
     return verdict;
@@ -109,9 +109,9 @@ function foreign(file: string, kind: Foreign): Result {
   }
 }
 
-function foreignReport(...[file, kind, verdict]: Parameters<typeof writeForeignReport>): ForeignReport {
+async function foreignReport(...[file, kind, verdict]: Parameters<typeof writeForeignReport>): Promise<ForeignReport> {
   try {
-    return writeForeignReport(file, kind, verdict);
+    return await writeForeignReport(file, kind, verdict);
   } catch (error) {
     return { page: `none, ${(error as Error).message}`, story: verdict.why };
   }
@@ -134,7 +134,10 @@ function harness(error: unknown): Result {
   return "unknown";
 }
 
-function worst(results: readonly Result[]): number {
+/** Judges one after the other, and returns the exit code. */
+async function worst<T>(inputs: readonly T[], judge: (input: T) => Promise<Result>): Promise<number> {
+  const results: Result[] = [];
+  for (const input of inputs) results.push(await judge(input));
   if (results.includes("violation")) return EXIT_CODES.violation;
   return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;
 }
@@ -143,9 +146,9 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-await runTool(command, (paths, options) => {
+await runTool(command, async (paths, options) => {
   try {
-    return main(paths, options);
+    return await main(paths, options);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     // A fault of the checker is not a violation.

@@ -1,176 +1,136 @@
 /** Plots of throughput and latency over time, with faults in the background and leaders below. */
+import { barX, line, type Markish, rectX, rectY, text } from "@observablehq/plot";
+import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
+import { Plot } from "../../src/web/report/plot.ts";
 import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
-import { clock, escaped, line, rect, step, text, whole } from "./numbers.ts";
-import { type Reign, reignsOf, type Series, seriesOf } from "./series.ts";
+import { clock, whole } from "./numbers.ts";
+import { OUTCOME_LEGEND, OUTCOME_WORDS } from "./page-parts.tsx";
+import { type Reign, reignsOf, seriesOf } from "./series.ts";
 
-const WIDTH = 1240;
-const LEFT = 64;
-const RIGHT = 12;
-const LABELS = 46;
-const PLOT = 150;
+const WIDTH = 1200;
+/** Average width of a letter of a label, as a share of the time axis. */
+const LETTER = 6.8 / WIDTH;
+const LABEL_LEVELS = [0, 1, 2];
 
-export function chartsOf(history: History): string {
-  const series = seriesOf(history);
+export function Charts({ history }: { history: History }) {
+  const { bucketUs, buckets } = seriesOf(history);
+  const endUs = Math.max(1, history.endedAt);
   const bands = bandsOf(history);
-  const reigns = reignsOf(history);
-  return [
-    `<figure><figcaption>Operations per second, by how they ended</figcaption>${throughput(series, history, bands)}${LEGEND}</figure>`,
-    `<figure><figcaption>Latency of answers, ms (logarithmic): <b class="p50">half</b> and <b class="p99">99 of 100</b> were faster</figcaption>${latency(series, history, bands)}</figure>`,
-    `<figure><figcaption>Who led</figcaption>${leaders(history, bands, reigns)}</figure>`,
-  ].join("\n");
-}
-
-const LEGEND = `<p class="legend"><i class="ok"></i>answered <i class="fail"></i>refused <i class="info"></i>unknown <i class="band"></i>fault</p>`;
-
-class Scale {
-  readonly #end: number;
-
-  constructor({ endedAt }: History) {
-    this.#end = Math.max(1, endedAt);
-  }
-
-  x(us: number): number {
-    return LEFT + (Math.min(us, this.#end) / this.#end) * (WIDTH - LEFT - RIGHT);
-  }
-
-  ticks(bottom: number): string {
-    const every = Math.max(1, step(this.#end / 1e6, 10)) * 1e6;
-    const marks: string[] = [];
-    for (let at = 0; at <= this.#end; at += every) {
-      marks.push(
-        line([this.x(at), bottom, this.x(at), bottom + 4], "axis"),
-        text(this.x(at), bottom + 16, "tick", clock(at)),
-      );
-    }
-    return marks.join("");
-  }
-
-  /** Labels are on three levels, so that those of short faults do not overlap. */
-  bands(bands: readonly Band[], top: number, bottom: number, labels: boolean): string {
-    const ends = [0, 0, 0];
-    return bands
-      .map(({ from, to, fault, detail }) => {
-        const width = Math.max(2, this.x(to) - this.x(from));
-        const tip = `${fault}: ${detail} (${clock(from)}${to === Number.POSITIVE_INFINITY ? "" : ` to ${clock(to)}`})`;
-        const band = rect([this.x(from), top, width, bottom - top], to === from ? "point" : "band", tip);
-        const level = ends.findIndex((end) => end <= this.x(from));
-        if (!labels || level < 0) return band;
-        const name = fault.replace(/#\d+$/, "");
-        ends[level] = this.x(from) + name.length * 6.4 + 8;
-        return band + text(this.x(from) + 2, top - LABELS + 12 + level * 15, "bandname", name);
-      })
-      .join("");
-  }
-}
-
-function throughput(series: Series, history: History, bands: readonly Band[]): string {
-  const { bucketUs, buckets } = series;
-  const scale = new Scale(history);
-  const perSecond = 1e6 / bucketUs;
-  const most = Math.max(1, ...buckets.map(({ ok, fail, info }) => (ok + fail + info) * perSecond));
-  const every = step(most, 4);
-  const top = Math.ceil(most / every) * every;
-  const bottom = LABELS + PLOT;
-  const y = (value: number): number => bottom - (value / top) * PLOT;
-  const grid: string[] = [];
-  for (let at = 0; at <= top; at += every) {
-    grid.push(line([LEFT, y(at), WIDTH - RIGHT, y(at)], "grid"), text(LEFT - 8, y(at) + 4, "label", whole(at)));
-  }
-  const bars = buckets.map((bucket, index) => {
-    const from = scale.x(index * bucketUs);
-    const width = Math.max(1, scale.x((index + 1) * bucketUs) - from - 0.6);
-    let sum = 0;
-    return (["ok", "fail", "info"] as const)
-      .map((kind) => {
-        const value = bucket[kind] * perSecond;
-        sum += value;
-        if (value === 0) return "";
-        const tip = `${clock(index * bucketUs)}: ${whole(value)} ${kind === "ok" ? "answered" : kind === "fail" ? "refused" : "unknown"} a second`;
-        return rect([from, y(sum), width, y(sum - value) - y(sum)], kind, tip);
-      })
-      .join("");
+  const shared = { width: WIDTH, marginLeft: 70, marginBottom: 36 };
+  const x = { domain: [0, endUs / 1e6], transform: (us: number) => Math.min(us, endUs) / 1e6, label: "time (s)" };
+  const faults = rectX(bands, {
+    x1: "from",
+    x2: "to",
+    insetRight: -2,
+    fill: ({ from, to }: Band) => (from === to ? "var(--bad)" : "var(--band)"),
+    fillOpacity: 0.55,
+    title: ({ fault, detail, from, to }: Band) =>
+      `${fault}: ${detail} (${clock(from)}${Number.isFinite(to) ? ` to ${clock(to)}` : ""})`,
   });
-  const parts = [scale.bands(bands, LABELS, bottom, true), ...grid, ...bars, scale.ticks(bottom)];
-  return svg(bottom + 22, parts.join(""));
+  const rates = buckets.flatMap((bucket, i) =>
+    (["ok", "fail", "info"] as const)
+      .map((kind) => ({ kind, from: i * bucketUs, to: (i + 1) * bucketUs, rate: (bucket[kind] * 1e6) / bucketUs }))
+      .filter(({ rate }) => rate > 0),
+  );
+  const curve = (y: "p50" | "p99", stroke: string) => line(buckets, { x: (_, i) => (i + 0.5) * bucketUs, y, stroke });
+  const servers = [...new Set(history.servers.map(({ server }) => server))].sort((a, b) => a - b);
+  const reigns = reignsOf(history);
+  const nameOf = ({ epoch }: Reign): string => (epoch === null ? "leads" : `epoch ${epoch}`);
+  return (
+    <Section
+      title="The run over time"
+      note="Fault bands last from injection to repair; a thin one is a fault without a duration, such as a kill."
+    >
+      <Figure caption="Operations per second, by how they ended">
+        <Legend entries={[...OUTCOME_LEGEND, ["fault", "var(--band)"]]} />
+        <Plot
+          {...shared}
+          height={250}
+          marginTop={62}
+          x={x}
+          y={{ label: "operations/s", ticks: 4, grid: true, nice: true }}
+          marks={[
+            faults,
+            faultNames(bands, endUs),
+            rectY(rates, {
+              x1: "from",
+              x2: "to",
+              y: "rate",
+              insetRight: 0.6,
+              fill: ({ kind }) => `var(--${kind})`,
+              title: (it: (typeof rates)[number]) =>
+                `${clock(it.from)}: ${whole(it.rate)} ${OUTCOME_WORDS[it.kind]} a second`,
+            }),
+          ]}
+        />
+      </Figure>
+      <Figure caption="Latency of answers">
+        <Legend
+          entries={[
+            ["half were faster", "var(--blue)"],
+            ["99 of 100 were faster", "var(--orange)"],
+          ]}
+        />
+        <Plot
+          {...shared}
+          height={220}
+          marginTop={28}
+          x={x}
+          y={{ type: "log", label: "latency (ms)", ticks: 4, tickFormat: ",~f", grid: true, nice: true }}
+          marks={[faults, curve("p99", "var(--orange)"), curve("p50", "var(--blue)")]}
+        />
+      </Figure>
+      <Figure caption="Who led">
+        <Plot
+          {...shared}
+          height={42 + servers.length * 22}
+          marginTop={6}
+          x={x}
+          y={{
+            type: "band",
+            domain: servers,
+            label: null,
+            tickFormat: (id) => `server ${id}`,
+            grid: true,
+            padding: 0.2,
+          }}
+          marks={[
+            faults,
+            barX(reigns, {
+              x1: "from",
+              x2: "to",
+              y: "server",
+              insetRight: -1,
+              rx: 3,
+              fill: "var(--blue)",
+              title: (it: Reign) => `server ${it.server}, ${nameOf(it)}: ${clock(it.from)} to ${clock(it.to)}`,
+            }),
+            text(
+              reigns.filter((it) => (it.to - it.from) / endUs > (nameOf(it).length + 1) * LETTER),
+              { x: "from", y: "server", text: nameOf, dx: 6, textAnchor: "start", fill: "white" },
+            ),
+          ]}
+        />
+      </Figure>
+    </Section>
+  );
 }
 
-function latency({ bucketUs, buckets }: Series, history: History, bands: readonly Band[]): string {
-  const scale = new Scale(history);
-  const values = buckets.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => !Number.isNaN(value));
-  const low = Math.floor(
-    Math.log10(
-      Math.max(
-        0.05,
-        values.reduce((a, b) => Math.min(a, b), 1),
-      ),
+/** The names are on several levels above the plot, so that those of short faults do not overlap. */
+function faultNames(bands: readonly Band[], endUs: number): Markish {
+  const ends = LABEL_LEVELS.map(() => 0);
+  const labels = bands.map(({ from, fault }) => {
+    const name = fault.replace(/#\d+$/, "");
+    const level = ends.findIndex((end) => end <= from);
+    if (level >= 0) ends[level] = from + (name.length + 1) * LETTER * endUs;
+    return { from, name, level };
+  });
+  const style = { x: "from", text: "name", frameAnchor: "top", textAnchor: "start", fill: "var(--bad)" } as const;
+  return LABEL_LEVELS.map((level) =>
+    text(
+      labels.filter((it) => it.level === level),
+      { ...style, dy: -14 * (level + 1) },
     ),
   );
-  const high = Math.max(low + 1, Math.ceil(Math.log10(values.reduce((a, b) => Math.max(a, b), 10))));
-  const [first, bottom] = [10, 10 + PLOT];
-  const y = (ms: number): number => bottom - ((Math.log10(Math.max(ms, 10 ** low)) - low) / (high - low)) * PLOT;
-  const grid: string[] = [];
-  for (let power = low; power <= high; power++) {
-    const at = y(10 ** power);
-    grid.push(line([LEFT, at, WIDTH - RIGHT, at], "grid"), text(LEFT - 8, at + 4, "label", String(10 ** power)));
-  }
-  const curve = (kind: "p50" | "p99"): string => {
-    let path = "";
-    for (const [index, bucket] of buckets.entries()) {
-      const value = bucket[kind];
-      if (Number.isNaN(value)) continue;
-      const isNew = path === "" || Number.isNaN(buckets[index - 1]?.[kind] ?? Number.NaN);
-      path += `${isNew ? "M" : "L"}${scale.x((index + 0.5) * bucketUs).toFixed(1)} ${y(value).toFixed(1)}`;
-    }
-    return `<path class="${kind}" d="${path}"/>`;
-  };
-  const parts = [scale.bands(bands, first, bottom, false), ...grid, curve("p99"), curve("p50"), scale.ticks(bottom)];
-  return svg(bottom + 22, parts.join(""));
-}
-
-function leaders(history: History, bands: readonly Band[], reigns: readonly Reign[]): string {
-  const scale = new Scale(history);
-  const servers = [...new Set([...history.servers.map(({ server }) => server)])].sort((a, b) => a - b);
-  const bottom = 6 + servers.length * 20;
-  const rows = servers.map((server, at) => {
-    const y = 6 + at * 20;
-    const own = reigns.filter((reign) => reign.server === server);
-    const bars = own.map(({ from, to, epoch }) => {
-      const width = Math.max(2, scale.x(to) - scale.x(from));
-      const name = epoch === null ? "leads" : `epoch ${epoch}`;
-      const bar = rect(
-        [scale.x(from), y + 2, width, 14],
-        "leader",
-        `server ${server}, ${name}: ${clock(from)} to ${clock(to)}`,
-      );
-      return width < 60 ? bar : bar + text(scale.x(from) + 6, y + 13, "onbar", name);
-    });
-    const grid = line([LEFT, y + 18, WIDTH - RIGHT, y + 18], "grid");
-    return grid + text(LEFT - 8, y + 13, "label", `server ${server}`) + bars.join("");
-  });
-  return svg(bottom + 22, scale.bands(bands, 4, bottom, false) + rows.join("") + scale.ticks(bottom));
-}
-
-function svg(height: number, content: string): string {
-  return `<svg viewBox="0 0 ${WIDTH} ${height}" role="img">${content}</svg>`;
-}
-
-type Recoveries = readonly { readonly fault: string; readonly ms: number | null }[];
-
-/** Table of the time to regain the throughput after each fault. */
-export function recoveryTable(history: History, recoveries: Recoveries): string {
-  const known = new Map(recoveries.map(({ fault, ms }) => [fault, ms]));
-  const rows = bandsOf(history).map(({ fault, nemesis, from, to }) => {
-    const ms = known.get(`${fault} (${nemesis})`);
-    const took =
-      ms === undefined
-        ? `<td class="num">not seen before the next fault</td>`
-        : ms === null
-          ? `<td class="num bad">never</td>`
-          : `<td class="num">${(ms / 1000).toFixed(1)} s</td>`;
-    const lasted = to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
-    return `<tr><td>${escaped(fault)}</td><td>${clock(from)}</td><td>${lasted}</td>${took}</tr>`;
-  });
-  if (rows.length === 0) return "<p>There was no fault.</p>";
-  return `<table><thead><tr><th>fault</th><th>at</th><th>lasted</th><th class="num">throughput regained after</th></tr></thead><tbody>${rows.join("")}</tbody></table>`;
 }

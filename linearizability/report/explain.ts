@@ -4,12 +4,12 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { bandsOf } from "../checker/fault-free-periods.ts";
 import type { Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
-import type { Noted } from "../history/history.ts";
+import type { History, Noted } from "../history/history.ts";
 import { isWrite, type Operations } from "../history/operations.ts";
 import { type Minimal, minimise } from "./minimise.ts";
-import { surroundingsOf } from "./nearby-events.ts";
 import { moment } from "./numbers.ts";
 
 /** Number of operations in a story of about a dozen lines; earlier ones are summarized as "… after N earlier ones". */
@@ -17,6 +17,9 @@ const STORY_OPS = 6;
 const MAX_REQUEST = 90;
 /** Number of other kinds of violations that are tried; each takes seconds. */
 const MOST_TRIED = 3;
+/** A story names this many faults and changes of leader, within this many µs before and after. */
+const MOST_NEAR = 5;
+const NEAR = 10_000_000;
 
 export interface Placed {
   /** Index in the whole history. */
@@ -213,4 +216,37 @@ function at(us: number): string {
 
 export function hex(zxid: number): string {
   return zxid > 0 ? formatZxid(zxid as Zxid) : "–";
+}
+
+interface Happening {
+  readonly from: number;
+  readonly to: number;
+  readonly text: string;
+}
+
+/** Faults and changes of leader around a moment. Later ones count too: a write can be lost after it was answered. */
+function surroundingsOf(history: History, moment: number): string {
+  const faults = bandsOf(history).map(({ from, to, fault, detail }): Happening => {
+    const what = detail.replace(/^over: /, "");
+    return { from, to, text: what === "" ? fault : `${fault} (${what})` };
+  });
+  const leaders = history.servers
+    .filter(({ state }) => state === "leading")
+    .map(({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }));
+  const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
+  const near = [...faults, ...leaders]
+    .filter((happening) => distance(happening) <= NEAR)
+    .sort((a, b) => distance(a) - distance(b))
+    .slice(0, MOST_NEAR)
+    .sort((a, b) => a.from - b.from);
+  if (near.length === 0) return "No fault and no new leader within ten seconds before or after.";
+  const when = ({ from, to }: Happening): string => {
+    if (from <= moment && to >= moment) return to === from ? "at the same moment" : "going on at the time";
+    return from > moment ? `${seconds(from - moment)} later` : `${seconds(moment - to)} before`;
+  };
+  return `Around it: ${near.map((happening) => `${happening.text}, ${when(happening)}`).join("; ")}.`;
+}
+
+function seconds(us: number): string {
+  return `${(us / 1e6).toFixed(1)} s`;
 }

@@ -6,21 +6,21 @@ import { describeOp } from "../checker/describe.ts";
 import { isRecordBroken } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { historyLines } from "./history-lines.ts";
-import { pageOf } from "./page.tsx";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
 export const STORY_FILE = "story.txt";
 /** The smallest history of a violation that is visible to clients. */
-export const SMALLEST_FILE = "smallest.jsonl";
+const SMALLEST_FILE = "smallest.jsonl";
 
 /** Writes the report to `folder`, which is created if necessary. Returns the path of the page. */
-export function writeReport(judgement: Judgement, folder: string): string {
+export async function writeReport(judgement: Judgement, folder: string): Promise<string> {
   const explanation = explain(judgement);
   mkdirSync(folder, { recursive: true });
   const page = join(folder, PAGE_FILE);
   const alone = writeSmallest(explanation, join(folder, SMALLEST_FILE));
-  writeFileSync(page, pageOf(judgement, explanation, alone));
+  const { pageOf } = await import("./page.tsx");
+  writeFileSync(page, await pageOf(judgement, explanation, alone));
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`);
   const story = [...storyOf(judgement, explanation)];
   if (alone !== null) story.push(`Judge these operations alone: ${alone}`);

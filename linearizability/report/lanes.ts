@@ -1,4 +1,4 @@
-/** The whole run to scale, as data for the page's script (lanes-script.ts). */
+/** The whole run to scale, as data for the page's script (lanes-main.tsx). */
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";

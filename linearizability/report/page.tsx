@@ -1,36 +1,34 @@
 /** The report of a run as a self-contained HTML file, for valid runs and for violations. */
+import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { bandsOf } from "../checker/fault-free-periods.ts";
 import { OPS, Outcome } from "../history/operations.ts";
-import { chartsOf, recoveryTable } from "./charts.tsx";
+import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";
-import { clock, escaped, moment, whole } from "./numbers.ts";
-import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "./page-parts.tsx";
+import { clock, moment, whole } from "./numbers.ts";
+import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "./page-parts.tsx";
 import { drawingOf } from "./run-diagram.ts";
 
 const MAX_OTHERS = 40;
 
 /** `alone`: command that judges the smallest history separately. */
-export function pageOf(judgement: Judgement, explanation: Explanation | null, alone: string | null): string {
-  const { manifest, verdict } = judgement;
-  const charts = `<section><h2>The run over time</h2><p>Fault bands last from injection to repair; a thin one is a fault without a duration, such as a kill.</p>
-${chartsOf(judgement.history)}</section>
-<section class="columns"><div><h2>Recovery after each fault</h2>${recoveryTable(judgement.history, judgement.figures.recoveriesMs)}</div>
-<div><h2>Operations by outcome</h2>${outcomes(judgement)}</div></section>`;
-  return documentOf(`${verdict}: ${manifest.name}`, [
+export function pageOf(judgement: Judgement, explanation: Explanation | null, alone: string | null): Promise<string> {
+  return documentOf(`${judgement.verdict}: ${judgement.manifest.name}`, [
     head(judgement, explanation),
-    ...(explanation === null ? [] : violationParts(judgement, explanation, alone)),
-    charts,
+    explanation !== null && violationParts(judgement, explanation, alone),
+    <Charts history={judgement.history} />,
+    <div class="columns">
+      <Section title="Recovery after each fault">{recoveries(judgement)}</Section>
+      <Section title="Operations by outcome">{outcomes(judgement)}</Section>
+    </div>,
     lanes(judgement, explanation),
     remarks(judgement, explanation),
   ]);
 }
 
-function head(
-  { manifest, verdict, figures, doubts, history, logs }: Judgement,
-  explanation: Explanation | null,
-): string {
+function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, explanation: Explanation | null) {
   const titles = {
     valid: "Valid: everything that clients saw is as promised",
     violation: "Violation",
@@ -42,7 +40,6 @@ function head(
   const lead =
     violation?.summary ??
     (verdict === "unknown" ? (doubts[0]?.summary ?? "") : "Both checkers found an order that explains every answer.");
-  const more = manifest.command === "" ? "" : `<p>Repeat the schedule: <code>${escaped(manifest.command)}</code></p>`;
   const tiles: [string, string][] = [
     [whole(figures.operations), "operations"],
     [`${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`, "answered · refused · unknown"],
@@ -57,12 +54,21 @@ function head(
       ? "without the servers' logs"
       : `with the logs of ${new Set(logs.map(({ server }) => server)).size} servers`;
   const about = `Run ${manifest.name}: ${manifest.system}, ${manifest.servers.length} servers, seed ${manifest.seed}. Workloads: ${manifest.workloads.join(", ") || "unknown"}. Faults: ${manifest.nemeses.join(", ") || "none"}. Judged ${box}.`;
-  return headOf({ verdict, title, lead, about, more, tiles });
+  return (
+    <Head verdict={verdict} title={title} lead={lead} tiles={tiles}>
+      <p>{about}</p>
+      {manifest.command !== "" && (
+        <p>
+          Repeat the schedule: <code>{manifest.command}</code>
+        </p>
+      )}
+    </Head>
+  );
 }
 
-function violationParts(judgement: Judgement, explanation: Explanation, alone: string | null): string[] {
+function violationParts(judgement: Judgement, explanation: Explanation, alone: string | null) {
   const { violation, minimal, story, why } = explanation;
-  const what = storyPart(story, violation.expected, violation.actual);
+  const what = <Story story={story} expected={violation.expected} actual={violation.actual} />;
   // No client operation is involved: traces, logs, or a server that ended by itself.
   if (minimal.ops.length === 0) return [what];
   const total = judgement.history.operations.count;
@@ -72,8 +78,8 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
   const names = ["client", "asked", "answer", "zxid", "server", "asked at", "answered at", "lines of history.jsonl"];
   return [
     what,
-    smallestPart(how, drawingOf(judgement, explanation), alone),
-    orderPart(why, names, orderRows(judgement, explanation)),
+    <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />,
+    <Order why={why} head={names} rows={orderRows(judgement, explanation)} />,
   ];
 }
 
@@ -94,43 +100,79 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
   });
 }
 
-function outcomes({ history: { operations } }: Judgement): string {
+/** The time to regain the throughput after each fault. */
+function recoveries({ history, figures }: Judgement) {
+  const known = new Map(figures.recoveriesMs.map(({ fault, ms }) => [fault, ms]));
+  const rows = bandsOf(history).map(({ fault, nemesis, from, to }) => {
+    const ms = known.get(`${fault} (${nemesis})`);
+    const took =
+      ms === undefined ? (
+        "not seen before the next fault"
+      ) : ms === null ? (
+        <b class="bad">never</b>
+      ) : (
+        `${(ms / 1000).toFixed(1)} s`
+      );
+    const lasted = to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
+    return { cells: [fault, clock(from), lasted, took] };
+  });
+  if (rows.length === 0) return <p>There was no fault.</p>;
+  return <Table head={["fault", "at", "lasted", "throughput regained after"]} rows={rows} numbersFrom={3} />;
+}
+
+function outcomes({ history: { operations } }: Judgement) {
   const counts = OPS.map(() => [0, 0, 0]);
   for (let i = 0; i < operations.count; i++) counts[operations.op[i]!]![operations.outcome[i]!]!++;
   const rows = OPS.flatMap((name, op) => {
     const [info, ok, fail] = counts[op] as [number, number, number];
-    if (info + ok + fail === 0) return [];
-    return [
-      `<tr><td>${name}</td>${[ok, fail, info].map((count) => `<td class="num">${whole(count)}</td>`).join("")}</tr>`,
-    ];
+    return info + ok + fail === 0 ? [] : { cells: [name, ...[ok, fail, info].map(whole)] };
   });
-  return `<table><thead><tr><th>operation</th><th class="num">answered</th><th class="num">refused</th><th class="num">unknown</th></tr></thead><tbody>${rows.join("")}</tbody></table>`;
+  return <Table head={["operation", "answered", "refused", "unknown"]} rows={rows} numbersFrom={1} />;
 }
 
-function lanes(judgement: Judgement, explanation: Explanation | null): string {
+function lanes(judgement: Judgement, explanation: Explanation | null) {
   const few = explanation?.minimal.ops ?? [];
   const { invoked } = judgement.history.operations;
   const culprit = explanation?.seen.ops[0] ?? few.at(-1);
   const data = lanesOf(judgement, few, culprit === undefined ? null : invoked[culprit]!);
-  const servers = judgement.manifest.servers.map((id) => `<i class="s${id % 6}"></i>server ${id}`).join(" ");
-  return lanesPart(data, {
-    title: "Every client's operations, to scale",
-    about: `The line under a client's operations is the server it is connected to; dots are watch events, with a line from their cause.`,
-    legend: `<i class="band"></i>fault ${servers}`,
-    home: few.length > 0 ? "the violation" : "the first fault",
-  });
+  const servers = judgement.manifest.servers.map((id) => [`server ${id}`, `var(--server${id % 6})`] as const);
+  return (
+    <Lanes
+      data={data}
+      title="Every client's operations, to scale"
+      about="The line under a client's operations is the server it is connected to; dots are watch events, with a line from their cause."
+      legend={[["fault", "var(--band)"], ...servers]}
+      home={few.length > 0 ? "the violation" : "the first fault"}
+    />
+  );
 }
 
-function remarks({ violations, doubts, remarks: said, history }: Judgement, explanation: Explanation | null): string {
+function remarks({ violations, doubts, remarks: said, history }: Judgement, explanation: Explanation | null) {
   const others = violations.filter((violation) => violation !== explanation?.violation);
   const items = [
-    ...doubts.map(({ reason, summary }) => `<li><b>Doubt, ${reason}:</b> ${escaped(summary)}</li>`),
-    ...said.map((remark) => `<li>${escaped(remark)}</li>`),
-    ...others.slice(0, MAX_OTHERS).map(({ property, anomaly, summary, ops }) => {
-      const list = ops.slice(0, 4).map((i) => `<li>${escaped(describeOp(history.operations, i))}</li>`);
-      return `<li><details><summary>${escaped(`${property}: ${anomaly}`)}</summary>${escaped(summary)}<ul>${list.join("")}</ul></details></li>`;
-    }),
-    ...(others.length > MAX_OTHERS ? [`<li>… and ${others.length - MAX_OTHERS} more (report.json)</li>`] : []),
+    ...doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
+    ...said,
+    ...others.slice(0, MAX_OTHERS).map(({ property, anomaly, summary, ops }) => (
+      <details>
+        <summary>{`${property}: ${anomaly}`}</summary>
+        {summary}
+        <ul>
+          {ops.slice(0, 4).map((i) => (
+            <li>{describeOp(history.operations, i)}</li>
+          ))}
+        </ul>
+      </details>
+    )),
+    ...(others.length > MAX_OTHERS ? [`… and ${others.length - MAX_OTHERS} more (report.json)`] : []),
   ];
-  return items.length === 0 ? "" : `<section><h2>What else was found</h2><ul>${items.join("")}</ul></section>`;
+  if (items.length === 0) return null;
+  return (
+    <Section title="What else was found">
+      <ul>
+        {items.map((item) => (
+          <li>{item}</li>
+        ))}
+      </ul>
+    </Section>
+  );
 }

@@ -39,17 +39,17 @@ const STORY = `
   2 get /a ! @w-1`;
 
 /** `beside`: violations without operations. */
-function report(
+async function report(
   twin: Twin,
   beside: readonly Violation[] = [],
-): {
+): Promise<{
   readonly page: string;
   readonly story: string;
   readonly files: readonly string[];
   /** The result of judging the smallest history separately. */
   readonly alone: Judgement | null;
   readonly data: Record<string, unknown>;
-} {
+}> {
   const { lines, logs } = play(STORY, twin);
   const history = historyOf(lines);
   const verdict = checkHistory(history, { logs, tickTimeMs: 1000 });
@@ -66,7 +66,7 @@ function report(
   };
   const folder = mkdtempSync(join(tmpdir(), "report-"));
   try {
-    const page = readFileSync(writeReport(judgement, folder), "utf8");
+    const page = readFileSync(await writeReport(judgement, folder), "utf8");
     const files = readdirSync(folder).sort();
     const story = readFileSync(join(folder, "story.txt"), "utf8");
     const smallest = join(folder, "smallest.jsonl");
@@ -77,8 +77,8 @@ function report(
   }
 }
 
-test("a violation is explained by the few operations that show it", () => {
-  const { page, story, data, files, alone } = report("bad");
+test("a violation is explained by the few operations that show it", async () => {
+  const { page, story, data, files, alone } = await report("bad");
   expect(files).toEqual(["index.html", "report.json", "smallest.jsonl", "story.txt"]);
   expect(page).toContain("Violation of C8 sync: stale read after sync");
   expect(page).toContain(`class="bar ok culprit"`);
@@ -107,7 +107,7 @@ test("a violation is explained by the few operations that show it", () => {
   ]);
 });
 
-test("a violation that is not visible in operations is explained without them", () => {
+test("a violation that is not visible in operations is explained without them", async () => {
   const strayed: Violation = {
     property: "I8 log continuity",
     rule: "1 logs",
@@ -117,15 +117,15 @@ test("a violation that is not visible in operations is explained without them", 
     line: -1,
     zxid: -1,
   };
-  const { page, story, data } = report("legal", [strayed]);
+  const { page, story, data } = await report("legal", [strayed]);
   expect(page).toContain("Violation of I8 log continuity: gap in a log");
   expect(page).not.toContain("The smallest history");
   expect(story).toContain("It shows in nothing that a client did");
   expect(data["explanation"]).toMatchObject({ smallest: [] });
 });
 
-test("a valid run also has a page", () => {
-  const { page, story, data, files } = report("legal");
+test("a valid run also has a page", async () => {
+  const { page, story, data, files } = await report("legal");
   expect(files).toEqual(["index.html", "report.json", "story.txt"]);
   expect(page).toContain("Valid: everything that clients saw is as promised");
   expect(page).toContain("Operations per second");
@@ -133,9 +133,10 @@ test("a valid run also has a page", () => {
   expect(data["explanation"]).toBeNull();
 });
 
-test("a page needs no network, and values from clients cannot inject HTML", () => {
-  const { page } = report("bad");
-  expect(page).not.toMatch(/(src|href)=|https?:|@import|url\((?!#)/);
-  expect(page.match(/<\/script>/g)).toHaveLength(2);
+test("a page needs no network, and values from clients cannot inject HTML", async () => {
+  const { page } = await report("bad");
+  // The script and its licences name addresses, but load nothing: see test/pages/report.test.ts.
+  expect(page.split("<script>")[0]).not.toMatch(/(src|href)=(?!"data:)|https?:|@import|url\((?!#)/);
+  expect(page.match(/<\/script>/g)).toHaveLength(1);
   expect(page).not.toContain("<b>\\");
 });

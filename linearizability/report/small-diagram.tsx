@@ -3,7 +3,6 @@
  * answers is correct, but distances are not to scale, so that all texts are readable. The numbers are positions in the
  * longest valid order.
  */
-import { escaped, line, n, rect, text } from "./numbers.ts";
 
 const LEFT = 92;
 const TOP = 46;
@@ -61,112 +60,117 @@ interface Bar {
   readonly drawn: DrawnOperation;
 }
 
-export function smallDiagram(drawing: Drawing): string {
-  return new Diagram(drawing).draw();
+export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawing) {
+  const all = [...operations.flatMap(({ from, to }) => [from, to ?? from]), ...events.map(({ at }) => at)];
+  const rows = [...new Set(all)].sort((a, b) => a - b);
+  const bars = operations.map((drawn) => barOf(drawn, rows));
+  const widths = lanes.map((_, lane) =>
+    Math.max(150, ...bars.filter((bar) => bar.lane === lane).map(({ width }) => width)),
+  );
+  // Left edges of the lanes, and the right end.
+  const xs = [LEFT];
+  for (const [lane, columns] of stack(bars, lanes.length).entries()) {
+    xs.push(xs.at(-1)! + columns * (widths[lane]! + PADDING) + PADDING);
+  }
+  const ys = spread(bars, rows.length);
+  const width = xs.at(-1)! + 8;
+  // Only operations without an answer extend beyond the last moment.
+  const height = ys.at(bars.some(({ to }) => to === rows.length) ? -1 : -2)! + 14;
+  return (
+    <svg
+      class="small-diagram"
+      width={width}
+      height={height}
+      viewBox={`0 0 ${width} ${height}`}
+      aria-label="The operations by client"
+    >
+      <marker id="tip" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">
+        <path d="M0 0L8 4L0 8z" />
+      </marker>
+      {lanes.map(({ name, note }, lane) => (
+        <g transform={`translate(${xs[lane]})`}>
+          <rect class={lane % 2 === 0 ? "lane" : "lane odd"} width={xs[lane + 1]! - xs[lane]! - 2} height={height} />
+          <text class="client" x={PADDING} y={18}>
+            {name}
+          </text>
+          <text class="small" x={PADDING} y={32}>
+            {note}
+          </text>
+        </g>
+      ))}
+      {rows.map((at, row) => (
+        <g transform={`translate(0 ${ys[row]})`}>
+          <text class="label" x={LEFT - 10} y={4}>
+            {moments.get(at)}
+          </text>
+          <line class="grid" x1={LEFT} x2={xs.at(-1)! - 2} />
+        </g>
+      ))}
+      {bars.map((bar) => (
+        <g
+          transform={`translate(${xs[bar.lane]! + PADDING + bar.column * (widths[bar.lane]! + PADDING)} ${ys[bar.from]})`}
+        >
+          <Operation
+            {...bar}
+            width={Math.max(bar.width, widths[bar.lane]! - PADDING)}
+            height={ys[bar.to]! - ys[bar.from]!}
+          />
+        </g>
+      ))}
+      {events.map(({ lane, at, name, isCulprit, cause }) => {
+        const [x, y, writer] = [xs[lane]! + PADDING + 6, ys[rows.indexOf(at)]!, bars[cause]];
+        const start = writer && {
+          x1: xs[writer.lane]! + PADDING + (writer.lane > lane ? 0 : writer.width),
+          y1: ys[writer.from]! + 40,
+        };
+        return (
+          <g class="event">
+            {start && <line class="arrow" {...start} x2={x} y2={y} marker-end="url(#tip)" />}
+            <circle class={isCulprit ? "culprit" : undefined} cx={x} cy={y} r={isCulprit ? 8 : 5} />
+            <text x={x + 10} y={y + 4}>
+              {name}
+            </text>
+          </g>
+        );
+      })}
+    </svg>
+  );
 }
 
-class Diagram {
-  readonly #drawing: Drawing;
-  /** Moments by row. */
-  readonly #rows: readonly number[];
-  readonly #bars: readonly Bar[];
-  readonly #y: readonly number[];
-  /** Left edges of the lanes, and the right end. */
-  readonly #x: number[] = [LEFT];
-  readonly #widths: number[];
+function Operation({ drawn: { outcome, isCulprit, place, tip }, labels, width, height }: Bar & { height: number }) {
+  return (
+    <>
+      <title>{tip}</title>
+      <rect class={`bar ${outcome}${isCulprit ? " culprit" : ""}`} width={width} height={height} rx={4} />
+      {["request", "answer", "small"].map((kind, at) => (
+        <text class={kind} x={20} y={19 + 15 * at}>
+          {labels[at]}
+        </text>
+      ))}
+      {place !== undefined && (
+        <>
+          <circle class={place === null ? "culprit" : undefined} cx={1} cy={13} r={10} />
+          <text class="place" x={1} y={17}>
+            {place ?? "✗"}
+          </text>
+        </>
+      )}
+    </>
+  );
+}
 
-  constructor(drawing: Drawing) {
-    const { bars, events, lanes } = drawing;
-    this.#drawing = drawing;
-    const moments = new Set([...bars.flatMap(({ from, to }) => [from, to ?? from]), ...events.map(({ at }) => at)]);
-    this.#rows = [...moments].sort((a, b) => a - b);
-    this.#bars = bars.map((bar) => this.#bar(bar));
-    const columns = stack(this.#bars, lanes.length);
-    this.#widths = lanes.map((_, lane) =>
-      Math.max(150, ...this.#bars.filter((bar) => bar.lane === lane).map(({ width }) => width)),
-    );
-    for (const [lane, width] of this.#widths.entries()) {
-      this.#x.push(this.#x.at(-1)! + columns[lane]! * (width + PADDING) + PADDING);
-    }
-    this.#y = spread(this.#bars, this.#rows.length);
-  }
-
-  draw(): string {
-    const width = this.#x.at(-1)! + 8;
-    // Only operations without an answer extend beyond the last moment.
-    const isOpen = this.#bars.some(({ to }) => to === this.#rows.length);
-    const height = (isOpen ? this.#y.at(-1)! : this.#y.at(-2)!) + 14;
-    const parts = [
-      this.#lanes(height),
-      ...this.#bars.map((bar) => this.#drawBar(bar)),
-      ...this.#drawing.events.map((event) => this.#event(event)),
-    ];
-    return `<svg class="small-diagram" width="${n(width)}" height="${n(height)}" viewBox="0 0 ${n(width)} ${n(height)}">
-<defs><marker id="tip" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto"><path d="M0 0L8 4L0 8z"/></marker></defs>
-${parts.join("\n")}</svg>`;
-  }
-
-  #bar(drawn: DrawnOperation): Bar {
-    const labels = drawn.labels.map(shortened);
-    return {
-      drawn,
-      lane: drawn.lane,
-      column: 0,
-      from: this.#rows.indexOf(drawn.from),
-      to: drawn.to === null ? this.#rows.length : this.#rows.indexOf(drawn.to),
-      width: Math.max(labels[0]!.length * BOLD, labels[1]!.length * PLAIN, labels[2]!.length * PLAIN) + 30,
-      labels,
-    };
-  }
-
-  #lanes(height: number): string {
-    const parts = this.#drawing.lanes.map(({ name, note }, lane) => {
-      const [x, end] = [this.#x[lane]!, this.#x[lane + 1]!];
-      return [
-        rect([x, 0, end - x - 2, height], lane % 2 === 0 ? "lane" : "lane odd"),
-        text(x + PADDING, 18, "client", name),
-        text(x + PADDING, 32, "small", note),
-      ].join("");
-    });
-    const marks = this.#rows.map((at, row) => {
-      const y = this.#y[row]!;
-      const when = this.#drawing.moments.get(at);
-      const tick = when === undefined ? "" : text(LEFT - 10, y + 4, "label", when);
-      return tick + line([LEFT, y, this.#x.at(-1)! - 2, y], "grid");
-    });
-    return parts.join("") + marks.join("");
-  }
-
-  #drawBar({ lane, column, from, to, width, labels, drawn }: Bar): string {
-    const { outcome, isCulprit, place, tip } = drawn;
-    const x = this.#x[lane]! + PADDING + column * (this.#widths[lane]! + PADDING);
-    const [top, bottom] = [this.#y[from]!, this.#y[to]!];
-    const wide = Math.max(width, this.#widths[lane]! - PADDING);
-    const bar = rect([x, top, wide, bottom - top], `bar ${outcome}${isCulprit ? " culprit" : ""}`, tip, `rx="4"`);
-    const words = ["request", "answer", "small"].map((kind, at) => text(x + 20, top + 19 + 15 * at, kind, labels[at]!));
-    if (place === undefined) return [bar, ...words].join("");
-    return [
-      bar,
-      ...words,
-      `<circle class="place${place === null ? " culprit" : ""}" cx="${n(x + 1)}" cy="${n(top + 13)}" r="10"/>`,
-      `<text class="placenumber" x="${n(x + 1)}" y="${n(top + 17)}">${place ?? "✗"}</text>`,
-    ].join("");
-  }
-
-  /** A dot in the watcher's lane, and an arrow from the write that caused the event. */
-  #event({ lane, at, name, isCulprit, cause }: DrawnEvent): string {
-    const [x, y] = [this.#x[lane]! + PADDING + 6, this.#y[this.#rows.indexOf(at)]!];
-    const writer = this.#bars[cause];
-    const parts: string[] = [];
-    if (writer !== undefined) {
-      const isRight = writer.lane > lane;
-      const from = isRight ? this.#x[writer.lane]! + PADDING : this.#x[writer.lane]! + PADDING + writer.width;
-      parts.push(line([from, this.#y[writer.from]! + 40, x, y], "arrow", `marker-end="url(#tip)"`));
-    }
-    const kind = isCulprit ? "event culprit" : "event";
-    parts.push(`<circle class="${kind}" cx="${n(x)}" cy="${n(y)}" r="5"><title>${escaped(name)}</title></circle>`);
-    return parts.join("") + text(x + 10, y + 4, "eventname", name);
-  }
+/** `rows`: the moments in their order. */
+function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
+  const labels = drawn.labels.map(shortened);
+  return {
+    drawn,
+    lane: drawn.lane,
+    column: 0,
+    from: rows.indexOf(drawn.from),
+    to: drawn.to === null ? rows.length : rows.indexOf(drawn.to),
+    width: Math.ceil(Math.max(labels[0]!.length * BOLD, labels[1]!.length * PLAIN, labels[2]!.length * PLAIN)) + 30,
+    labels,
+  };
 }
 
 function shortened(label: string): string {

@@ -68,7 +68,7 @@ test("the sequence diagram has one lane per part, one box per step and one arrow
   const model = mail(1);
   const [violation] = explore(model).violations;
   const html = sequenceDiagramHtml(model, violation!.trace, { title: "Few <1>", subtitle: "4 steps" });
-  expect(html).toContain("<title>Few &lt;1&gt;</title>");
+  expect(html).toContain("<title>Few &lt;1></title>");
   for (const text of [">a<", ">b<", "1. send", "3. take", "4. break", "LETTER 1", "LETTER 2"])
     expect(html).toContain(text);
   expect(html.match(/url\(#head\)/g)).toHaveLength(1);

@@ -1,11 +1,13 @@
 /** A self-contained page with all charts, by role. */
 
+import type { VNode } from "preact";
 import { CHART_ROLES, type Chart } from "../../spec/charts.ts";
 import { EVENT_SOURCES, type EventSource } from "../../spec/event-sources.ts";
+import { htmlDocument } from "../../src/web/report/document.tsx";
 import { COVERAGE_SOURCES, type CoverageData, type CoverageSource, SOURCE_WORDS } from "./coverage.ts";
 import type { Picture } from "./draw.ts";
-import { type SpecFile, specAnchor, specText } from "./spec-lines.ts";
-import { escaped, inlineSvg, SOURCE_INK, type SourceOf, SVG_PRELUDE } from "./svg.tsx";
+import { anchorOf, type SpecFile, specAnchor } from "./spec-lines.ts";
+import { inLines, inlineSvg, SOURCE_INK, type SourceOf, SVG_PRELUDE } from "./svg.tsx";
 
 export interface DrawnEntry {
   readonly chart: Chart;
@@ -39,6 +41,9 @@ pre i:target { background: #fdf0d9; outline: 2px solid #c07f1c; }
 @media print { nav { display: none; } body { display: block; } figure { overflow: visible; } figure svg { max-width: 100%; height: auto; } }
 `;
 
+/** The formats of other tools (portable.ts), by the endings of their files. */
+const FORMATS = { "machine.js": "xstate and Stately's editor", mmd: "Mermaid", scxml: "SCXML" };
+
 export function page(
   entries: readonly DrawnEntry[],
   legend: readonly Picture[],
@@ -48,22 +53,41 @@ export function page(
   const sourceOf: SourceOf = (state) => specAnchor(state, spec);
   const roles = CHART_ROLES.map((role) => ({ role, inRole: entries.filter(({ chart }) => chart.role === role) }));
   const shown = roles.filter(({ inRole }) => inRole.length > 0);
-  return [
-    '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">',
-    '<meta name="viewport" content="width=device-width, initial-scale=1">',
-    `<title>Zoetrope: the charts</title>\n<style>${STYLE}</style>\n</head>\n<body>`,
-    `<svg id="prelude" xmlns="http://www.w3.org/2000/svg" aria-hidden="true">${SVG_PRELUDE}</svg>`,
-    `<nav>\n<strong>Charts</strong>\n<a href="#how-to-read">How to read them</a>`,
-    ...shown.map(({ role, inRole }) => `<h2>${role}</h2>\n${inRole.map(links).join("\n")}`),
-    `<h2>Source</h2>\n<a href="#spec">spec/</a>`,
-    "</nav>\n<main>\n<h1>The charts that run</h1>",
-    "<p>Generated from the charts in <code>spec/</code> by <code>npm run diagrams</code>. The same charts run in ",
-    "production, are explored by the model checker and are replayed from traces.</p>",
-    `<div id="how-to-read">\n<h3>How to read them</h3>\n<p>An event's colour says where it comes from: ${sourceWords()}. A state's name leads to its lines in <code>spec/</code>.</p>\n${legend.map((picture) => figure(picture, () => undefined)).join("\n")}\n</div>`,
-    ...shown.flatMap(({ inRole }) => inRole.map((entry) => section(entry, coverage, sourceOf))),
-    `<section id="spec">\n<h2>spec/</h2>\n${specText(spec)}\n</section>`,
-    "</main>\n</body>\n</html>\n",
-  ].join("\n");
+  const body = (
+    <>
+      <svg id="prelude" aria-hidden="true">
+        {SVG_PRELUDE}
+      </svg>
+      <nav>
+        <strong>Charts</strong>
+        <a href="#how-to-read">How to read them</a>
+        {shown.map(({ role, inRole }) => [<h2>{role}</h2>, inRole.map(links)])}
+        <h2>Source</h2>
+        <a href="#spec">spec/</a>
+      </nav>
+      <main>
+        <h1>The charts that run</h1>
+        <p>
+          Generated from the charts in <code>spec/</code> by <code>npm run diagrams</code>. The same charts run in
+          production, are explored by the model checker and are replayed from traces.
+        </p>
+        <div id="how-to-read">
+          <h3>How to read them</h3>
+          <p>
+            An event's colour says where it comes from: {listed(EVENT_SOURCES.map(sourceWords))}. A state's name leads
+            to its lines in <code>spec/</code>.
+          </p>
+          {legend.map((picture) => figure(picture, () => undefined))}
+        </div>
+        {shown.map(({ inRole }) => inRole.map((entry) => section(entry, coverage, sourceOf)))}
+        <section id="spec">
+          <h2>spec/</h2>
+          {spec.map(specText)}
+        </section>
+      </main>
+    </>
+  );
+  return inLines(htmlDocument({ title: "Zoetrope: the charts", style: STYLE }, body));
 }
 
 const SOURCE_MEANINGS: Readonly<Record<EventSource, string>> = {
@@ -73,16 +97,24 @@ const SOURCE_MEANINGS: Readonly<Record<EventSource, string>> = {
   inside: "another part of the same program",
 };
 
-function sourceWords(): string {
-  return EVENT_SOURCES.map((source) => `<b style="color:${SOURCE_INK[source]}">${SOURCE_MEANINGS[source]}</b>`).join(
-    ", ",
-  );
+function sourceWords(source: EventSource) {
+  return <b style={{ color: SOURCE_INK[source] }}>{SOURCE_MEANINGS[source]}</b>;
 }
 
-function links({ chart, pictures }: DrawnEntry): string {
-  const [, ...inner] = pictures;
-  const own = `<a href="#${chart.machine.id}">${chart.machine.id}</a>`;
-  return [own, ...inner.map((it) => `<a class="inner" href="#${it.figure.name}">${nameOf(it)}</a>`)].join("\n");
+function listed(items: readonly VNode[]) {
+  return items.map((item, index) => [index > 0 && ", ", item]);
+}
+
+function links({ chart: { machine }, pictures: [, ...inner] }: DrawnEntry) {
+  const own = <a href={`#${machine.id}`}>{machine.id}</a>;
+  return [
+    own,
+    inner.map((it) => (
+      <a class="inner" href={`#${it.figure.name}`}>
+        {nameOf(it)}
+      </a>
+    )),
+  ];
 }
 
 /** Title of an inner figure, which two states may share. */
@@ -90,34 +122,46 @@ function nameOf({ figure: { path, root } }: Picture): string {
   return root.twin === undefined ? path : root.title;
 }
 
-function section({ chart, pictures }: DrawnEntry, coverage: CoverageData, sourceOf: SourceOf): string {
-  const [overview, ...inner] = pictures;
-  return [
-    `<section id="${chart.machine.id}">`,
-    `<h2>${chart.machine.id}<small>${chart.role}</small></h2>`,
-    `<p>${escaped(chart.title)} ${portable(chart.machine.id)}</p>`,
-    ...coverageWords(chart.machine.id, coverage),
-    overview === undefined ? "" : figure(overview, sourceOf),
-    ...inner.map((picture) => {
-      const { name } = picture.figure;
-      return `<div id="${name}">\n<h3>${nameOf(picture)}<a href="#${chart.machine.id}">in ${chart.machine.id}</a></h3>\n${figure(picture, sourceOf)}\n</div>`;
-    }),
-    "</section>",
-  ].join("\n");
+function section({ chart, pictures: [overview, ...inner] }: DrawnEntry, coverage: CoverageData, sourceOf: SourceOf) {
+  const { id } = chart.machine;
+  const exported = Object.entries(FORMATS).map(([ending, name]) => <a href={`${id}.${ending}`}>{name}</a>);
+  return (
+    <section id={id}>
+      <h2>
+        {id}
+        <small>{chart.role}</small>
+      </h2>
+      <p>
+        {chart.title} To take along: {listed(exported)}.
+      </p>
+      {coverageWords(id, coverage)}
+      {overview && figure(overview, sourceOf)}
+      {inner.map((picture) => (
+        <div id={picture.figure.name}>
+          <h3>
+            {nameOf(picture)}
+            <a href={`#${id}`}>in {id}</a>
+          </h3>
+          {figure(picture, sourceOf)}
+        </div>
+      ))}
+    </section>
+  );
 }
 
-/** Links to the chart in formats of other tools (portable.ts). */
-function portable(id: string): string {
-  const links = [
-    [`${id}.machine.js`, "xstate and Stately's editor"],
-    [`${id}.mmd`, "Mermaid"],
-    [`${id}.scxml`, "SCXML"],
-  ];
-  return `To take along: ${links.map(([file, name]) => `<a href="${file}">${name}</a>`).join(", ")}.`;
+function specText({ name, lines }: SpecFile) {
+  return (
+    <details>
+      <summary>
+        <code>spec/{name}</code>
+      </summary>
+      <pre>{lines.map((line, index) => [index > 0 && "\n", <i id={anchorOf(name, index)}>{line}</i>])}</pre>
+    </details>
+  );
 }
 
 /** Explains the coverage dots in numbers, and why some transitions are never taken. */
-function coverageWords(id: string, { charts, unfired }: CoverageData): string[] {
+function coverageWords(id: string, { charts, unfired }: CoverageData) {
   const transitions = Object.entries(charts[id] ?? {});
   if (transitions.length === 0) return [];
   const by = (source: CoverageSource) => transitions.filter(([, taken]) => taken.includes(source)).length;
@@ -125,16 +169,20 @@ function coverageWords(id: string, { charts, unfired }: CoverageData): string[] 
   const tested = transitions.filter(([, taken]) => isTested(taken) && !taken.includes("run")).length;
   const walked = transitions.filter(([, taken]) => taken.length > 0).length - run - tested;
   const never = transitions.filter(([, taken]) => taken.length === 0);
-  const why = never.map(([key]) => `<li><code>${escaped(key)}</code>: ${escaped(unfired[id]?.[key] ?? "")}</li>`);
+  const why = never.map(([key]) => (
+    <li>
+      <code>{key}</code>: {unfired[id]?.[key]}
+    </li>
+  ));
   const sources = COVERAGE_SOURCES.map((source) => `${by(source)} by ${SOURCE_WORDS[source]}`).join(", ");
   const words = `${transitions.length} transitions, taken ${sources}: ${run} green (in simulated runs), ${tested} blue (in generated tests or by the model checker, but in no run), ${walked} amber (in random walks of the chart alone), ${never.length} red (never).`;
-  return [`<p>${words}</p>`, ...(why.length === 0 ? [] : [`<ul>\n${why.join("\n")}\n</ul>`])];
+  return [<p>{words}</p>, why.length > 0 && <ul>{why}</ul>];
 }
 
 function isTested(taken: readonly CoverageSource[]): boolean {
   return taken.includes("path") || taken.includes("model");
 }
 
-function figure({ figure: { name }, placed }: Picture, sourceOf: SourceOf): string {
-  return `<figure>\n${inlineSvg(placed, name, sourceOf)}</figure>`;
+function figure({ figure: { name }, placed }: Picture, sourceOf: SourceOf) {
+  return <figure>{inlineSvg(placed, name, sourceOf)}</figure>;
 }

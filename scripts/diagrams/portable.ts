@@ -2,6 +2,8 @@
  * Exports charts to other tools: a self-contained file for xstate and Stately's editor, Mermaid, and SCXML. Guards,
  * effects and handlers are represented by their names.
  */
+import { type ComponentChild, Fragment, h } from "preact";
+import { renderToString } from "preact-render-to-string";
 import type { DrawnChart, DrawnState, DrawnTransition } from "./chart-model.ts";
 
 /** A module that imports `createMachine` and contains the whole chart as plain data. */
@@ -94,28 +96,19 @@ export function mermaidSource({ root, edges }: DrawnChart): string {
 /** https://www.w3.org/TR/scxml/ */
 export function scxmlSource({ id, root, edges }: DrawnChart): string {
   const leaving = transitionsFrom(edges);
-  const lines = ['<?xml version="1.0" encoding="UTF-8"?>'];
-  const write = (state: DrawnState, indent: string): void => {
-    const name =
-      state.path === "" ? "scxml" : state.kind === "parallel" ? "parallel" : state.kind === "final" ? "final" : "state";
-    const initial = state.initial.length === 0 ? "" : ` initial="${state.initial.map(plain).join(" ")}"`;
-    const own =
-      name === "scxml"
-        ? `xmlns="http://www.w3.org/2005/07/scxml" version="1.0" name="${id}"`
-        : `id="${plain(state.path)}"`;
-    lines.push(`${indent}<${name} ${own}${initial}>`);
-    for (const { to, transition } of leaving.get(state.path) ?? []) {
-      const event = transition.trigger === "" ? "" : ` event="${attribute(transition.trigger)}"`;
-      const condition =
-        transition.guard === "" || transition.guard === "else" ? "" : ` cond="${attribute(transition.guard)}"`;
-      // The root of an SCXML document cannot have transitions, so they are added to each of its states.
-      if (name !== "scxml") lines.push(`${indent}  <transition${event}${condition} target="${plain(to)}"/>`);
-    }
-    for (const child of state.children) write(child, `${indent}  `);
-    lines.push(`${indent}</${name}>`);
+  const element = ({ path, kind, initial, children }: DrawnState, indent: string): ComponentChild => {
+    const isRoot = path === "";
+    const name = isRoot ? "scxml" : kind === "parallel" || kind === "final" ? kind : "state";
+    const own = isRoot ? { xmlns: "http://www.w3.org/2005/07/scxml", version: "1.0", name: id } : { id: plain(path) };
+    // The root of an SCXML document cannot have transitions.
+    const transitions = (isRoot ? [] : (leaving.get(path) ?? [])).map(({ to, transition: { trigger, guard } }) =>
+      h("transition", { event: trigger || null, cond: guard === "else" ? null : guard || null, target: plain(to) }),
+    );
+    const inner = [...transitions, ...children.map((child) => element(child, `${indent}  `))];
+    const lines = inner.map((child) => [`\n${indent}  `, child]);
+    return h(name, { ...own, initial: initial.map(plain).join(" ") || null }, lines, `\n${indent}`);
   };
-  write(root, "");
-  return `${lines.join("\n")}\n`;
+  return `<?xml version="1.0" encoding="UTF-8"?>\n${renderToString(h(Fragment, null, element(root, "")))}\n`;
 }
 
 function label({ trigger, guard }: DrawnTransition): string {
@@ -137,8 +130,4 @@ function keyOf(path: string): string {
 /** Names in Mermaid and SCXML cannot contain dots. */
 function plain(path: string): string {
   return path.replaceAll(".", "_");
-}
-
-function attribute(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll('"', "&quot;");
 }

@@ -1,8 +1,7 @@
-/** Adds the text of spec/ to the end of the page, and finds the line where each state begins. */
+/** Reads the text of spec/ for the end of the page, and finds the line where each state begins. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DrawnState } from "./chart-model.ts";
-import { escaped } from "./svg.tsx";
 
 const COMPILED = import.meta.dirname.includes(join("build", "scripts"));
 const SPEC = join(import.meta.dirname, COMPILED ? "../../.." : "../..", "spec");
@@ -34,14 +33,5 @@ export function specAnchor({ description }: DrawnState, files: readonly SpecFile
   return undefined;
 }
 
-export function specText(files: readonly SpecFile[]): string {
-  return files
-    .map(({ name, lines }) => {
-      const text = lines.map((line, index) => `<i id="${anchorOf(name, index)}">${escaped(line)}</i>`).join("\n");
-      return `<details>\n<summary><code>spec/${name}</code></summary>\n<pre>${text}</pre>\n</details>`;
-    })
-    .join("\n");
-}
-
 /** `index`: number of the line, from 0. */
-const anchorOf = (name: string, index: number): string => `${name}:${index + 1}`;
+export const anchorOf = (name: string, index: number): string => `${name}:${index + 1}`;

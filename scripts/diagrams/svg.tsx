@@ -1,6 +1,8 @@
 /** Draws a laid-out chart as a self-contained SVG file. */
 
 import type { ElkPoint } from "elkjs/lib/elk-api.js";
+import type { ComponentChild, VNode } from "preact";
+import { renderToString } from "preact-render-to-string";
 import type { EventSource } from "../../spec/event-sources.ts";
 import type { DrawnState } from "./chart-model.ts";
 import {
@@ -70,11 +72,16 @@ const STYLE = [
 ].join("\n");
 
 /** Shared definitions: once in each file, or once in a page with several figures. */
-export const SVG_PRELUDE = [
-  `<style>${STYLE}</style>`,
-  '<defs><marker id="arrow" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8" markerHeight="8" orient="auto">',
-  '<path d="M0 0.8 L9.5 5 L0 9.2 z" fill="#4a6178"/></marker></defs>',
-].join("\n");
+export const SVG_PRELUDE = (
+  <>
+    <style>{STYLE}</style>
+    <defs>
+      <marker id="arrow" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8" markerHeight="8" orient="auto">
+        <path d="M0 0.8 L9.5 5 L0 9.2 z" fill="#4a6178" />
+      </marker>
+    </defs>
+  </>
+);
 
 /** Anchor of a state's source lines in the page with all charts; undefined if there is none. */
 export type SourceOf = (state: DrawnState) => string | undefined;
@@ -87,43 +94,46 @@ interface Links {
 
 /** A complete SVG file, beside the page with all charts. */
 export function standaloneSvg(placed: Placed, title: string, sourceOf: SourceOf): string {
-  return svg(placed, title, SVG_PRELUDE, { figure: (path) => `${path}.svg`, page: "index.html", sourceOf });
+  const links = { figure: (path: string) => `${path}.svg`, page: "index.html", sourceOf };
+  return `${inLines(renderToString(svg(placed, title, SVG_PRELUDE, links)))}\n`;
 }
 
 /** An SVG element for a page that contains SVG_PRELUDE. */
-export function inlineSvg(placed: Placed, title: string, sourceOf: SourceOf): string {
-  return svg(placed, title, "", { figure: (name) => `#${name}`, page: "", sourceOf });
+export function inlineSvg(placed: Placed, title: string, sourceOf: SourceOf): VNode {
+  return svg(placed, title, null, { figure: (name) => `#${name}`, page: "", sourceOf });
 }
 
-function svg(placed: Placed, title: string, prelude: string, links: Links): string {
+/** Begins a line at each shape and paragraph. The files are committed, and their changes should be readable. */
+export function inLines(markup: string): string {
+  return markup.replace(/(?=<(rect|path|text|h2|p|li|details)[ >])/g, "\n");
+}
+
+function svg(placed: Placed, title: string, prelude: ComponentChild, links: Links): VNode {
   const { width, height } = placed;
-  const parts = [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
-    `<title>${escaped(title)}</title>`,
-    prelude,
-    `<rect width="${width}" height="${height}" fill="#fff"/>`,
-    // Boxes first, parents before children; then lines; then text, so that no line crosses a word.
-    ...placed.states.map((state) => named(state, box(state))),
-    ...placed.edges.map(line),
-    ...placed.dots.map(dot),
-    ...placed.anywhere.map(pill),
-    ...placed.states.map((state) => named(state, stateText(state, links))),
-    ...placed.edges.map(label),
-    "</svg>",
-  ];
-  return `${parts.filter((part) => part !== "").join("\n")}\n`;
+  // Boxes first, parents before children; then lines; then text, so that no line crosses a word.
+  return (
+    <svg xmlns="http://www.w3.org/2000/svg" width={width} height={height} viewBox={`0 0 ${width} ${height}`} role="img">
+      <title>{title}</title>
+      {prelude}
+      <rect width={width} height={height} fill="#fff" />
+      {placed.states.map((it) => it.state.children.length > 0 && named(it, box(it)))}
+      {placed.edges.map(line)}
+      {placed.dots.map(dot)}
+      {placed.anywhere.map(pill)}
+      {placed.states.map((it) => named(it, stateText(it, links)))}
+      {placed.edges.map(label)}
+    </svg>
+  );
 }
 
 /** Marks the element with the state's path, or with both where two are drawn together, so that a viewer can highlight it. */
-function named({ state }: PlacedState, drawn: string): string {
-  const paths = state.twin === undefined ? state.path : `${state.path} ${state.twin}`;
-  return drawn === "" ? "" : `<g data-state="${paths}">${drawn}</g>`;
+function named({ state }: PlacedState, drawn: ComponentChild) {
+  return <g data-state={state.twin === undefined ? state.path : `${state.path} ${state.twin}`}>{drawn}</g>;
 }
 
-function box({ state, depth, ...area }: PlacedState): string {
-  if (state.children.length === 0) return "";
+function box({ state, depth, ...area }: PlacedState) {
   const region = state.kind === "parallel" ? " region" : "";
-  return [rect(area, `${shadeOf(depth)}${region}`, 10), titleBar(area)].join("\n");
+  return [rect(area, `${shadeOf(depth)}${region}`, 10), titleBar(area)];
 }
 
 function shadeOf(depth: number): string {
@@ -131,27 +141,27 @@ function shadeOf(depth: number): string {
   return depth % 2 === 0 ? "even" : "odd";
 }
 
-function stateText({ state, depth, content, ...area }: PlacedState, links: Links): string {
+function stateText({ state, depth, content, ...area }: PlacedState, links: Links) {
   const anchor = state.figure === undefined ? links.sourceOf(state) : undefined;
   const text = blocks(content.blocks, area, anchor && `${links.page}#${anchor}`);
   if (state.children.length > 0) {
     // Transitions to inner states may cross the heading, behind its text.
-    return [backing(content, shadeOf(depth), area), text].join("\n");
+    return [backing(content, shadeOf(depth), area), text];
   }
-  if (state.kind === "elsewhere") return [rect(area, "elsewhere", 14), text].join("\n");
+  if (state.kind === "elsewhere") return [rect(area, "elsewhere", 14), text];
   if (state.figure !== undefined) {
     // A second border suggests a stack: the state's children are in another figure.
     const under = { ...area, x: area.x + 5, y: area.y + 5 };
-    const picture = [rect(under, "state", 10), rect(area, "state", 10), titleBar(area), text].join("\n");
-    return `<a href="${links.figure(state.figure)}">${picture}</a>`;
+    const picture = [rect(under, "state", 10), rect(area, "state", 10), titleBar(area), text];
+    return <a href={links.figure(state.figure)}>{picture}</a>;
   }
-  if (state.kind !== "final") return [rect(area, "state", 10), text].join("\n");
-  return [rect(area, "state", 10), rect(inset(area, 3), "inner", 7.5), bullsEye(area), text].join("\n");
+  if (state.kind !== "final") return [rect(area, "state", 10), text];
+  return [rect(area, "state", 10), rect(inset(area, 3), "inner", 7.5), bullsEye(area), text];
 }
 
 /** Covers lines behind each row of a heading. */
-function backing(content: Content, shade: string, { x, y }: Rect): string {
-  const parts: string[] = [];
+function backing(content: Content, shade: string, { x, y }: Rect) {
+  const parts: ComponentChild[] = [];
   let top = y;
   for (const block of content.blocks) {
     const first = block.kind === "title" ? top + 5 : top + BLOCK_PADDING;
@@ -162,119 +172,120 @@ function backing(content: Content, shade: string, { x, y }: Rect): string {
         width: line.indent + line.width + 4,
         height: LINE_HEIGHT,
       };
-      parts.push(`<rect class="${block.kind === "title" ? "bar" : `${shade} plain`}" ${position(area)}/>`);
+      parts.push(rect(area, block.kind === "title" ? "bar" : `${shade} plain`));
     }
     top += blockHeight(block);
   }
-  return parts.join("\n");
+  return parts;
 }
 
-function bullsEye({ x, y, width }: Rect): string {
-  const at = `cx="${n(x + width - 17)}" cy="${n(y + 14)}"`;
-  return `<circle class="inner" ${at} r="6.5"/><circle class="dot" ${at} r="3.8"/>`;
+function bullsEye({ x, y, width }: Rect) {
+  const at = { cx: n(x + width - 17), cy: n(y + 14) };
+  return [<circle class="inner" {...at} r="6.5" />, <circle class="dot" {...at} r="3.8" />];
 }
 
 /** A bar behind the title, with the rounded upper corners of the box. */
-function titleBar({ x, y, width }: Rect): string {
+function titleBar({ x, y, width }: Rect) {
   const r = 9.3;
   const left = x + 0.7;
   const right = x + width - 0.7;
   const bottom = y + TITLE_HEIGHT - 1;
   const top = y + 0.7;
   const path = `M${n(left)} ${n(bottom)}V${n(top + r)}Q${n(left)} ${n(top)} ${n(left + r)} ${n(top)}H${n(right - r)}Q${n(right)} ${n(top)} ${n(right)} ${n(top + r)}V${n(bottom)}z`;
-  return `<path class="bar" d="${path}"/>`;
+  return <path class="bar" d={path} />;
 }
 
 /** `source`: link target of the title. */
-function blocks(all: readonly Block[], { x, y, width }: Rect, source: string | undefined): string {
-  const parts: string[] = [];
+function blocks(all: readonly Block[], { x, y, width }: Rect, source: string | undefined) {
+  const parts: ComponentChild[] = [];
   let top = y;
   for (const [index, block] of all.entries()) {
     const height = blockHeight(block);
     if (block.kind === "hot") {
       parts.push(rect({ x: x + 4, y: top + 1, width: width - 8, height: height - 2 }, "compartment", 4));
       const right = x + width - BOX_PADDING;
-      parts.push(
-        `<text class="hot" text-anchor="end" x="${n(right)}" y="${n(top + BLOCK_PADDING + 12)}" ${fitted(widthOf(HOT_MARK, "hot"))}>${HOT_MARK}</text>`,
-      );
+      parts.push(word(HOT_MARK, "hot", "end", right, top + BLOCK_PADDING + 12));
     } else if (index > 1) {
-      parts.push(`<path class="rule" d="M${n(x + 6)} ${n(top)}H${n(x + width - 6)}"/>`);
+      parts.push(<path class="rule" d={`M${n(x + 6)} ${n(top)}H${n(x + width - 6)}`} />);
     }
     const first = block.kind === "title" ? top + 19 : top + BLOCK_PADDING + 12;
     const text = rows(block.rows, x + BOX_PADDING, first);
-    parts.push(block.kind === "title" && source !== undefined ? `<a href="${source}">${text}</a>` : text);
+    parts.push(block.kind === "title" && source !== undefined ? <a href={source}>{text}</a> : text);
     top += height;
   }
-  return parts.join("\n");
+  return parts;
 }
 
-function rows(all: readonly Row[], x: number, firstBaseline: number): string {
-  return all
-    .map(({ line, taken }, index) => {
-      const baseline = firstBaseline + index * LINE_HEIGHT;
-      return [textLine(line, x + line.indent, baseline), mark(taken, x - 6, baseline - 4)].join("");
-    })
-    .join("\n");
+function rows(all: readonly Row[], x: number, firstBaseline: number) {
+  return all.map(({ line, taken }, index) => {
+    const baseline = firstBaseline + index * LINE_HEIGHT;
+    return [textLine(line, x + line.indent, baseline), mark(taken, x - 6, baseline - 4)];
+  });
 }
 
 /**
  * Green: taken in runs. Blue: in generated tests of real objects or by the model checker. Amber: only in walks. Red:
  * never. No mark without data.
  */
-function mark(taken: readonly CoverageSource[] | undefined, x: number, y: number): string {
-  if (taken === undefined) return "";
+function mark(taken: readonly CoverageSource[] | undefined, x: number, y: number) {
+  if (taken === undefined) return null;
   const tested = taken.includes("path") || taken.includes("model");
   const kind = taken.includes("run") ? "taken" : tested ? "tested" : taken.length > 0 ? "walked" : "missed";
   const words = taken.length === 0 ? "never taken" : `taken in ${taken.map((it) => SOURCE_WORDS[it]).join(", ")}`;
-  return `<circle class="${kind}" cx="${n(x)}" cy="${n(y)}" r="3"><title>${words}</title></circle>`;
+  return (
+    <circle class={kind} cx={n(x)} cy={n(y)} r="3">
+      <title>{words}</title>
+    </circle>
+  );
 }
 
-function line({ points }: PlacedEdge): string {
-  return points.length === 0 ? "" : `<path class="edge" marker-end="url(#arrow)" d="${rounded(points)}"/>`;
+function line({ points }: PlacedEdge) {
+  return points.length > 0 && <path class="edge" marker-end="url(#arrow)" d={rounded(points)} />;
 }
 
-function label({ label: placed }: PlacedEdge): string {
-  if (placed === undefined) return "";
+function label({ label: placed }: PlacedEdge) {
+  if (placed === undefined) return null;
   const { content, ...area } = placed;
   const all = content.blocks.flatMap((block) => block.rows);
-  return [rect(area, "label", 4), rows(all, area.x + LABEL_PADDING, area.y + LABEL_PADDING + 12)].join("\n");
+  return [rect(area, "label", 4), rows(all, area.x + LABEL_PADDING, area.y + LABEL_PADDING + 12)];
 }
 
-function dot({ x, y, width, height }: Rect): string {
-  return `<circle class="dot" cx="${n(x + width / 2)}" cy="${n(y + height / 2)}" r="${n(width / 2)}"/>`;
+function dot({ x, y, width, height }: Rect) {
+  return <circle class="dot" cx={n(x + width / 2)} cy={n(y + height / 2)} r={n(width / 2)} />;
 }
 
 /** Sets the width of a text to its measured one, so that it fits its box in any font. */
-function fitted(width: number): string {
-  return `textLength="${n(width)}" lengthAdjust="spacingAndGlyphs"`;
+function fitted(x: number, y: number, width: number) {
+  return { x: n(x), y: n(y), textLength: n(width), lengthAdjust: "spacingAndGlyphs" };
 }
 
-function textLine({ spans, width }: Line, x: number, y: number): string {
-  const at = `x="${n(x)}" y="${n(y)}" ${fitted(width)}`;
-  const [only] = spans;
-  if (spans.length === 1 && only !== undefined) {
-    return `<text class="${classOf(only)}" ${at}>${escaped(only.text)}</text>`;
-  }
-  const inner = spans.map((span) => `<tspan class="${classOf(span)}">${escaped(span.text)}</tspan>`).join("");
-  return `<text ${at}>${inner}</text>`;
+function word(text: string, style: Style, anchor: "middle" | "end", x: number, y: number) {
+  return (
+    <text class={style} text-anchor={anchor} {...fitted(x, y, widthOf(text, style))}>
+      {text}
+    </text>
+  );
+}
+
+function textLine({ spans, width }: Line, x: number, y: number) {
+  const only = spans.length === 1 ? spans[0] : undefined;
+  return (
+    <text class={only && classOf(only)} {...fitted(x, y, width)}>
+      {only?.text ?? spans.map((span) => <tspan class={classOf(span)}>{span.text}</tspan>)}
+    </text>
+  );
 }
 
 function classOf({ style, source }: Span): string {
   return source === undefined ? style : `${style} ${source}`;
 }
 
-function pill(area: Rect): string {
-  const middle = area.x + area.width / 2;
-  const text = `<text class="note" text-anchor="middle" x="${n(middle)}" y="${n(area.y + 16)}" ${fitted(widthOf(ANYWHERE, "note"))}>${ANYWHERE}</text>`;
-  return [rect(area, "anywhere", 12), text].join("\n");
+function pill(area: Rect) {
+  return [rect(area, "anywhere", 12), word(ANYWHERE, "note", "middle", area.x + area.width / 2, area.y + 16)];
 }
 
-function rect(area: Rect, style: string, radius: number): string {
-  return `<rect class="${style}" ${position(area)} rx="${radius}"/>`;
-}
-
-function position({ x, y, width, height }: Rect): string {
-  return `x="${n(x)}" y="${n(y)}" width="${n(width)}" height="${n(height)}"`;
+function rect({ x, y, width, height }: Rect, style: string, radius?: number) {
+  return <rect class={style} x={n(x)} y={n(y)} width={n(width)} height={n(height)} rx={radius} />;
 }
 
 function inset({ x, y, width, height }: Rect, by: number): Rect {
@@ -312,8 +323,4 @@ function towards(corner: ElkPoint, neighbour: ElkPoint): ElkPoint {
 /** Rounded to a tenth of a pixel, which keeps the files small and stable. */
 function n(value: number): string {
   return String(Math.round(value * 10) / 10);
-}
-
-export function escaped(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }

@@ -4,8 +4,9 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Plugin } from "rolldown";
-import { rolldown } from "rolldown";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { bundle } from "../../src/web/report/bundle.ts";
+import { htmlDocument } from "../../src/web/report/document.tsx";
 
 const require = createRequire(import.meta.url);
 const CHARTS = inCheckout("docs/charts");
@@ -61,36 +62,10 @@ export async function writePages(folder: string): Promise<void> {
 /** @returns the page's HTML */
 export async function builtPage({ name, title }: Page): Promise<string> {
   const folder = join(WEB, name);
-  const bundler = await rolldown({
-    input: join(folder, "main.tsx"),
-    cwd: inCheckout("."),
-    platform: "browser",
-    tsconfig: inCheckout("tsconfig.json"),
+  const bundled = await bundle(join(folder, "main.tsx"), {
     plugins: [browserPlugin()],
     transform: { inject: { Buffer: [require.resolve("buffer/"), "Buffer"] } },
   });
-  const { output } = await bundler.generate({ format: "iife", minify: true });
-  await bundler.close();
   const styles = [join(WEB, "player", "style.css"), join(folder, "style.css")];
-  const style = styles.map((file) => readFileSync(file, "utf8")).join("");
-  const script = output[0].code.replaceAll("</script", "<\\/script");
-  return [
-    '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">',
-    '<meta name="viewport" content="width=device-width, initial-scale=1">',
-    `<link rel="icon" href="data:,">\n<title>${title}</title>\n<style>${style}</style>\n</head>\n<body>\n<script>${script}</script>\n</body>\n</html>`,
-    `<!--\n${licenceNotices(output[0].moduleIds)}\n-->\n`,
-  ].join("\n");
-}
-
-/** Name, version and licence text of each bundled package. They are part of the page, since pages are passed on alone. */
-function licenceNotices(modules: readonly string[]): string {
-  const folders = new Set(modules.flatMap((id) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []));
-  const notices = [...folders].sort().map((folder) => {
-    const read = (file: string): string => readFileSync(join(folder, file), "utf8").trim();
-    const { name, version, license } = JSON.parse(read("package.json"));
-    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-    if (files.length === 0) throw new Error(`A page bundles ${name}, which has no licence file.`);
-    return [`== ${name} ${version} (${license}) ==`, ...files.map(read)].join("\n\n");
-  });
-  return ["This page contains the following third-party software.", ...notices].join("\n\n");
+  return htmlDocument({ title, style: styles.map((file) => readFileSync(file, "utf8")).join(""), ...bundled });
 }

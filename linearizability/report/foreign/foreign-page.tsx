@@ -5,7 +5,7 @@ import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf, window } from "../lanes.ts";
 import { whole } from "../numbers.ts";
-import { documentOf, headOf, lanesPart, type OrderRow, orderPart, smallestPart, storyPart } from "../page-parts.tsx";
+import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "../page-parts.tsx";
 import type { Drawing } from "../small-diagram.tsx";
 import { type ForeignExplanation, linesOf } from "./explain-foreign.ts";
 
@@ -20,36 +20,39 @@ export function foreignPage(
   { operations, partitions, broken }: ForeignVerdict & { readonly broken: BrokenKey },
   explanation: ForeignExplanation,
   alone: string,
-): string {
+): Promise<string> {
   const { smallest, story, expected, actual, why } = explanation;
   const own = broken.operations;
-  const head = headOf({
-    verdict: "violation",
-    title: `Violation of linearizability: ${nameOf(broken.key)}`,
-    lead: `No order of its ${whole(own.length)} operations explains all answers.`,
-    about: `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, each key by itself. Reads without an answer, and what failed and says nothing, are left out.`,
-    more: "",
-    tiles: [
-      [whole(operations), "operations"],
-      [whole(partitions), partitions === 1 ? "key" : "keys"],
-      [whole(own.length), "of this key"],
-      [whole(new Set(own.map(({ process }) => process)).size), "processes"],
-    ],
-  });
+  const about = `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, each key by itself. Reads without an answer, and what failed and says nothing, are left out.`;
   const told = model === "kv" ? " What others appended is cut out of the values that were read." : "";
   const how = `Of ${whole(own.length)} operations these ${smallest.length} suffice: judged alone they are refused, too, and so would be every history that has them.${told}`;
-  return documentOf(`violation: ${file}`, [
-    head,
-    storyPart(story, expected, actual),
-    smallestPart(how, drawingOf(explanation), alone),
-    orderPart(why, ["process", "asked", "answer", `lines of ${file}`], rowsOf(explanation)),
-    lanesPart(lanesOf(own, explanation), {
-      title: `All operations of ${nameOf(broken.key)}, by lines of the history`,
-      about: "Values are as they were recorded.",
-      home: "the violation",
-      legend: "",
-    }),
-  ]);
+  return documentOf(
+    `violation: ${file}`,
+    <>
+      <Head
+        verdict="violation"
+        title={`Violation of linearizability: ${nameOf(broken.key)}`}
+        lead={`No order of its ${whole(own.length)} operations explains all answers.`}
+        tiles={[
+          [whole(operations), "operations"],
+          [whole(partitions), partitions === 1 ? "key" : "keys"],
+          [whole(own.length), "of this key"],
+          [whole(new Set(own.map(({ process }) => process)).size), "processes"],
+        ]}
+      >
+        <p>{about}</p>
+      </Head>
+      <Story story={story} expected={expected} actual={actual} />
+      <Smallest how={how} drawing={drawingOf(explanation)} alone={alone} />
+      <Order why={why} head={["process", "asked", "answer", `lines of ${file}`]} rows={rowsOf(explanation)} />
+      <Lanes
+        data={lanesOf(own, explanation)}
+        title={`All operations of ${nameOf(broken.key)}, by lines of the history`}
+        about="Values are as they were recorded."
+        home="the violation"
+      />
+    </>,
+  );
 }
 
 function drawingOf({ smallest, order, culprit }: ForeignExplanation): Drawing {

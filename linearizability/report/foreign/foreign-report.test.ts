@@ -33,13 +33,13 @@ const STORE = ["[a]", "[b]", "[</script>]"]
   .concat(`{:process 7, :type :ok, :f :get, :key "k", :value "[a][</script>]"}`)
   .join("\n");
 
-function report(text: string, kind: Foreign) {
+async function report(text: string, kind: Foreign) {
   const folder = mkdtempSync(join(tmpdir(), "foreign-"));
   try {
     const file = join(folder, "history");
     writeFileSync(file, text);
     const { broken, ...verdict } = checkForeign(text, kind.model, kind.format);
-    const { page, story } = writeForeignReport(file, kind, { ...verdict, broken: broken! });
+    const { page, story } = await writeForeignReport(file, kind, { ...verdict, broken: broken! });
     const files = readdirSync(`${file}.report`).sort();
     const read = (name: string): string => readFileSync(join(`${file}.report`, name), "utf8");
     const smallest = read(`smallest.${kind.format}`);
@@ -50,9 +50,9 @@ function report(text: string, kind: Foreign) {
   }
 }
 
-test("a stale read of a register is reported with the actual and the expected value", () => {
+test("a stale read of a register is reported with the actual and the expected value", async () => {
   const kind = { model: "register", format: "jepsen" } as const;
-  const { page, story, files, smallest, data } = report(REGISTER, kind);
+  const { page, story, files, smallest, data } = await report(REGISTER, kind);
   expect(files).toEqual(["index.html", "report.json", "smallest.jepsen", "story.txt"]);
   expect(page).toContain("Violation of linearizability: the register");
   expect(page).toContain(`class="bar ok culprit"`);
@@ -67,16 +67,17 @@ test("a stale read of a register is reported with the actual and the expected va
   expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({ verdict: "violation", operations: 3 });
 });
 
-test("for a value of several appends, only the wrong part is reported", () => {
+test("for a value of several appends, only the wrong part is reported", async () => {
   const kind = { model: "kv", format: "edn" } as const;
-  const { page, smallest, data } = report(STORE, kind);
+  const { page, smallest, data } = await report(STORE, kind);
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([
     `process 1: append "[b]" → ok (line 3)`,
     `process 7: get → "" (line 7)`,
   ]);
   expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({ verdict: "violation", operations: 2 });
-  expect(page).not.toMatch(/(src|href)=|https?:|@import|url\((?!#)/);
-  expect(page.match(/<\/script>/g)).toHaveLength(2);
+  // The script and its licences name addresses, but load nothing: see test/pages/report.test.ts.
+  expect(page.split("<script>")[0]).not.toMatch(/(src|href)=(?!"data:)|https?:|@import|url\((?!#)/);
+  expect(page.match(/<\/script>/g)).toHaveLength(1);
 });
 
 /** If a part of a valid history were rejected, explanations would be unreliable. */

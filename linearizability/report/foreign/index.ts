@@ -7,7 +7,6 @@ import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import { JSON_FILE, PAGE_FILE, STORY_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
-import { foreignPage } from "./foreign-page.tsx";
 
 export interface ForeignReport {
   readonly page: string;
@@ -15,11 +14,11 @@ export interface ForeignReport {
 }
 
 /** Writes the report to `FILE.report/`. */
-export function writeForeignReport(
+export async function writeForeignReport(
   file: string,
   kind: Foreign,
   verdict: ForeignVerdict & { readonly broken: BrokenKey },
-): ForeignReport {
+): Promise<ForeignReport> {
   const folder = `${file}.report`;
   mkdirSync(folder, { recursive: true });
   const explanation = explainForeign(verdict.broken, kind.model, basename(file));
@@ -28,7 +27,8 @@ export function writeForeignReport(
   const command = `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ${relative(process.cwd(), smallest)}`;
   const story = [...explanation.story, `Judge these operations alone: ${command}`];
   const page = join(folder, PAGE_FILE);
-  writeFileSync(page, foreignPage(basename(file), kind, verdict, { ...explanation, story }, command));
+  const { foreignPage } = await import("./foreign-page.tsx");
+  writeFileSync(page, await foreignPage(basename(file), kind, verdict, { ...explanation, story }, command));
   const data = dataOf(file, kind, verdict, { ...explanation, story });
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(data, null, 2)}\n`);
   writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);

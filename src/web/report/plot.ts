@@ -4,7 +4,7 @@ import { parseHTML } from "linkedom";
 import { type ComponentChild, h } from "preact";
 
 export function Plot(options: PlotOptions): ComponentChild {
-  const svg = plot({ document: parseHTML("").document, className: "plot", ...options });
+  const svg = plot({ document: parseHTML("<html></html>").document, className: "plot", ...options });
   // REPORT_STYLE has the rules for all plots of a page.
   svg.querySelector("style")?.remove();
   return toPreact(svg);

@@ -1,0 +1,26 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type InputOptions, rolldown } from "rolldown";
+import { inCheckout } from "../../testing/support/checkout.ts";
+
+/** Bundles a source file and its imports into a script for `htmlDocument`. */
+export async function bundle(input: string, options: InputOptions = {}): Promise<{ script: string; notices: string }> {
+  const project = { cwd: inCheckout("."), tsconfig: inCheckout("tsconfig.json") };
+  const bundler = await rolldown({ input, platform: "browser", ...project, ...options });
+  const { output } = await bundler.generate({ format: "iife", minify: true });
+  await bundler.close();
+  return { script: output[0].code.replaceAll("</script", "<\\/script"), notices: licenceNotices(output[0].moduleIds) };
+}
+
+/** Name, version and licence text of each bundled package. They are part of the page, since pages are passed on alone. */
+function licenceNotices(modules: readonly string[]): string {
+  const folders = new Set(modules.flatMap((id) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []));
+  const notices = [...folders].sort().map((folder) => {
+    const read = (file: string): string => readFileSync(join(folder, file), "utf8").trim();
+    const { name, version, license } = JSON.parse(read("package.json"));
+    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    if (files.length === 0) throw new Error(`A page bundles ${name}, which has no licence file.`);
+    return [`== ${name} ${version} (${license}) ==`, ...files.map(read)].join("\n\n");
+  });
+  return ["This page contains the following third-party software.", ...notices].join("\n\n");
+}
