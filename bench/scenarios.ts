@@ -95,7 +95,7 @@ function loadScenario(name: string, what: string, shape: LoadShape, standard = f
   };
 }
 
-function serversText(servers: number): string {
+export function serversText(servers: number): string {
   return `${servers} ${servers === 1 ? "server" : "servers"}`;
 }
 

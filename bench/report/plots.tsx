@@ -1,10 +1,11 @@
 /** The plots of a run. Each is a section of the page, or nothing if the run has no data for it. */
 import { areaY, axisFx, barX, dot, line, rectX, ruleX, ruleY, text } from "@observablehq/plot";
+import type { ComponentProps } from "preact";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
 import { median } from "../measurement.ts";
 import type { LoadMeasurement, Measurement } from "../results.ts";
-import type { Scenario } from "../scenarios.ts";
+import { type Scenario, serversText } from "../scenarios.ts";
 import { duration, eventsOf, loadsOf, thousands } from "./table.ts";
 
 export interface Run {
@@ -18,35 +19,38 @@ const WIDE = { width: 1200, marginLeft: 64, marginTop: 36, marginBottom: 44 };
 /** Scenarios with a plot of their percentiles, in this order. */
 const LATENCY = [/^3-open/, /^3-1x1-r0$/, /^1-open/, /^1-50x1-r100$/, /^1-50x1-r0$/];
 const PERCENTILES = [50, 90, 99, 99.9, 99.99, 99.999];
-/** A line with fewer points is left out. */
-const LEAST_POINTS = 3;
 
 export function colourOf(systems: readonly string[], system: string): string {
   return COLOURS[systems.indexOf(system)]!;
 }
 
-function Systems({ systems }: Pick<Run, "systems">) {
-  return <Legend entries={systems.map((system) => [system, colourOf(systems, system)])} />;
+/** A section with the colours of the systems. */
+function Compared({ systems, children, ...head }: Pick<Run, "systems"> & ComponentProps<typeof Section>) {
+  return (
+    <Section {...head}>
+      <Legend entries={systems.map((system) => [system, colourOf(systems, system)])} />
+      {children}
+    </Section>
+  );
 }
 
 /** Like the figure in the ZooKeeper paper: from all writes to all reads, for each size of ensemble. */
 export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
-  const all = scenarios.flatMap((scenario) => {
+  const points = scenarios.flatMap((scenario) => {
     if (scenario.kind !== "load" || !/^\d-[56]0x50-r\d+$/.test(scenario.name)) return [];
     return systems.flatMap((system) => {
       const rate = median(loadsOf(measurements, scenario.name, system).map((m) => m.operationsPerSecond));
       return Number.isFinite(rate) ? { system, servers: scenario.servers, reads: scenario.work.readPercent, rate } : [];
     });
   });
-  const points = all.filter(
-    (one) =>
-      all.filter(({ system, servers }) => system === one.system && servers === one.servers).length >= LEAST_POINTS,
-  );
   if (points.length === 0) return null;
   const place = { fx: "servers", x: "reads", y: "rate" };
   return (
-    <Section title="Throughput by share of reads" note="Pipelined, 50 or 60 sessions × 50 outstanding, 1 KB values.">
-      <Systems systems={systems} />
+    <Compared
+      systems={systems}
+      title="Throughput by share of reads"
+      note="Pipelined, 50 or 60 sessions × 50 outstanding, 1 KB values."
+    >
       <Plot
         {...WIDE}
         height={400}
@@ -55,11 +59,7 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
         y={{ label: "operations per second", tickFormat: "~s", grid: true, nice: true }}
         color={{ domain: systems, range: COLOURS }}
         marks={[
-          axisFx({
-            label: null,
-            fontWeight: 600,
-            tickFormat: (count) => (count === 1 ? "1 server" : `${count} servers`),
-          }),
+          axisFx({ label: null, fontWeight: 600, tickFormat: serversText }),
           ruleY([0]),
           line(points, { ...place, stroke: "system", strokeWidth: 2, sort: "reads" }),
           dot(points, {
@@ -70,55 +70,48 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
           }),
         ]}
       />
-    </Section>
+    </Compared>
   );
 }
 
 /** The scale gives the tail as much space as the middle, as in HdrHistogram's plots. */
 export function Latencies({ scenarios, systems, measurements }: Run) {
   const nines = (percent: number): number => -Math.log10(1 - Math.min(percent, 99.9999) / 100);
-  const figures = LATENCY.flatMap((pattern) => scenarios.filter(({ name }) => pattern.test(name))).flatMap(
-    ({ name, title }) => {
-      const points = systems.flatMap((system) => {
-        const curve = medianCurve(loadsOf(measurements, name, system));
-        return curve.length < LEAST_POINTS ? [] : curve.map((point) => ({ system, x: nines(point.percent), ...point }));
-      });
-      if (points.length === 0) return [];
-      const place = { x: "x", y: ({ micros }: { micros: number }) => Math.max(1, micros) / 1000 };
-      const ticks = new Map(PERCENTILES.map((percent) => [nines(percent), `p${percent}`]));
-      return (
-        <Figure caption={title}>
-          <Plot
-            {...WIDE}
-            width={590}
-            height={320}
-            x={{
-              label: "percentile",
-              labelArrow: false,
-              ticks: [...ticks.keys()],
-              tickFormat: (x) => ticks.get(x),
-              inset: 6,
-            }}
-            y={{ type: "log", label: "latency (ms)", ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
-            color={{ domain: systems, range: COLOURS }}
-            marks={[
-              line(points, { ...place, stroke: "system", strokeWidth: 2 }),
-              dot(points, { ...place, fill: "system", title: (it) => `${it.system}: ${duration(it.micros)}` }),
-            ]}
-          />
-        </Figure>
-      );
-    },
-  );
+  const ticks = new Map(PERCENTILES.map((percent) => [nines(percent), `p${percent}`]));
+  const wanted = LATENCY.flatMap((pattern) => scenarios.filter(({ name }) => pattern.test(name)));
+  const figures = wanted.flatMap(({ name, title }) => {
+    const points = systems.flatMap((system) => {
+      const curve = medianCurve(loadsOf(measurements, name, system));
+      return curve.map((point) => ({ system, x: nines(point.percent), ...point }));
+    });
+    if (points.length === 0) return [];
+    const place = { x: "x", y: ({ micros }: { micros: number }) => Math.max(1, micros) / 1000 };
+    return (
+      <Figure caption={title}>
+        <Plot
+          {...WIDE}
+          width={590}
+          height={320}
+          x={{ label: "percentile", ticks: [...ticks.keys()], tickFormat: (x) => ticks.get(x), inset: 6 }}
+          y={{ type: "log", label: "latency (ms)", ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
+          color={{ domain: systems, range: COLOURS }}
+          marks={[
+            line(points, { ...place, stroke: "system", strokeWidth: 2 }),
+            dot(points, { ...place, fill: "system", title: (it) => `${it.system}: ${duration(it.micros)}` }),
+          ]}
+        />
+      </Figure>
+    );
+  });
   if (figures.length === 0) return null;
   return (
-    <Section
+    <Compared
+      systems={systems}
       title="Latency percentiles"
       note="Each nine takes the same space. A fixed load is sent on schedule whatever the server does, and latency counts from when a request was due."
     >
-      <Systems systems={systems} />
       <div class="columns">{figures.slice(0, 4)}</div>
-    </Section>
+    </Compared>
   );
 }
 
@@ -191,11 +184,11 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
   if (bars.length === 0) return null;
   const place = { fy: "title", y: "system", x: "micros" };
   return (
-    <Section
+    <Compared
+      systems={systems}
       title="CPU per operation"
       note="CPU time of all servers together per operation; lengths grow with the square root."
     >
-      <Systems systems={systems} />
       <Plot
         {...WIDE}
         height={bars.length * 22 + 50}
@@ -212,6 +205,6 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
           text(bars, { ...place, dx: 6, textAnchor: "start", text: ({ micros }) => duration(micros) }),
         ]}
       />
-    </Section>
+    </Compared>
   );
 }

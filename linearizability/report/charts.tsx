@@ -1,24 +1,32 @@
 /** Plots of throughput and latency over time, with faults in the background and leaders below. */
-import { barX, line, type Markish, rectX, rectY, text } from "@observablehq/plot";
+import { barX, binX, line, type Markish, rectX, rectY, text } from "@observablehq/plot";
+import { range } from "d3-array";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
 import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
+import { Outcome } from "../history/operations.ts";
+import { type Reign, reignsOf } from "./lanes.ts";
 import { clock, whole } from "./numbers.ts";
-import { OUTCOME_LEGEND, OUTCOME_WORDS } from "./page-parts.tsx";
-import { type Reign, reignsOf, seriesOf } from "./series.ts";
+import { OUTCOME_LEGEND } from "./page-parts.tsx";
 
 const WIDTH = 1200;
 /** Average width of a letter of a label, as a share of the time axis. */
 const LETTER = 6.8 / WIDTH;
 const LABEL_LEVELS = [0, 1, 2];
+const MAX_BINS = 300;
+const SMALLEST_BIN_US = 250_000;
+const OUTCOMES = {
+  domain: [Outcome.ok, Outcome.fail, Outcome.info],
+  range: OUTCOME_LEGEND.map(([, colour]) => colour),
+};
 
 export function Charts({ history }: { history: History }) {
-  const { bucketUs, buckets } = seriesOf(history);
+  const { count, outcome, invoked, completed } = history.operations;
   const endUs = Math.max(1, history.endedAt);
   const bands = bandsOf(history);
-  const shared = { width: WIDTH, marginLeft: 70, marginBottom: 36 };
   const x = { domain: [0, endUs / 1e6], transform: (us: number) => Math.min(us, endUs) / 1e6, label: "time (s)" };
+  const shared = { width: WIDTH, marginLeft: 70, marginBottom: 36, marginTop: 28, height: 220, x };
   const faults = rectX(bands, {
     x1: "from",
     x2: "to",
@@ -28,12 +36,17 @@ export function Charts({ history }: { history: History }) {
     title: ({ fault, detail, from, to }: Band) =>
       `${fault}: ${detail} (${clock(from)}${Number.isFinite(to) ? ` to ${clock(to)}` : ""})`,
   });
-  const rates = buckets.flatMap((bucket, i) =>
-    (["ok", "fail", "info"] as const)
-      .map((kind) => ({ kind, from: i * bucketUs, to: (i + 1) * bucketUs, rate: (bucket[kind] * 1e6) / bucketUs }))
-      .filter(({ rate }) => rate > 0),
-  );
-  const curve = (y: "p50" | "p99", stroke: string) => line(buckets, { x: (_, i) => (i + 0.5) * bucketUs, y, stroke });
+  const interval = Math.ceil(endUs / MAX_BINS / SMALLEST_BIN_US) * SMALLEST_BIN_US;
+  // Operations are counted when they were answered, or else when they were requested.
+  const bins = { x: (i: number) => (outcome[i] === Outcome.info ? invoked : completed)[i], interval };
+  const perSecond = ({ length }: unknown[]): number => (length * 1e6) / interval;
+  const stacked = { ...bins, fill: (i: number) => outcome[i], order: OUTCOMES.domain };
+  const rates = binX({ y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` }, stacked);
+  const answered = range(count).filter((i) => outcome[i] !== Outcome.info);
+  const latencies = { ...bins, y: (i: number) => (completed[i]! - invoked[i]!) / 1000 };
+  // Empty bins are kept, so that a curve has a gap where nothing was answered.
+  const curve = (y: "p50" | "p99", stroke: string) =>
+    line(answered, { ...binX({ y, filter: null }, latencies), stroke });
   const servers = [...new Set(history.servers.map(({ server }) => server))].sort((a, b) => a - b);
   const reigns = reignsOf(history);
   const nameOf = ({ epoch }: Reign): string => (epoch === null ? "leads" : `epoch ${epoch}`);
@@ -48,35 +61,17 @@ export function Charts({ history }: { history: History }) {
           {...shared}
           height={250}
           marginTop={62}
-          x={x}
+          color={OUTCOMES}
           y={{ label: "operations/s", ticks: 4, grid: true, nice: true }}
-          marks={[
-            faults,
-            faultNames(bands, endUs),
-            rectY(rates, {
-              x1: "from",
-              x2: "to",
-              y: "rate",
-              insetRight: 0.6,
-              fill: ({ kind }) => `var(--${kind})`,
-              title: (it: (typeof rates)[number]) =>
-                `${clock(it.from)}: ${whole(it.rate)} ${OUTCOME_WORDS[it.kind]} a second`,
-            }),
-          ]}
+          marks={[faults, faultNames(bands, endUs), rectY(range(count), rates)]}
         />
       </Figure>
       <Figure caption="Latency of answers">
         <Legend
-          entries={[
-            ["half were faster", "var(--blue)"],
-            ["99 of 100 were faster", "var(--orange)"],
-          ]}
+          entries={Object.entries({ "half were faster": "var(--blue)", "99 of 100 were faster": "var(--orange)" })}
         />
         <Plot
           {...shared}
-          height={220}
-          marginTop={28}
-          x={x}
           y={{ type: "log", label: "latency (ms)", ticks: 4, tickFormat: ",~f", grid: true, nice: true }}
           marks={[faults, curve("p99", "var(--orange)"), curve("p50", "var(--blue)")]}
         />
@@ -86,15 +81,7 @@ export function Charts({ history }: { history: History }) {
           {...shared}
           height={42 + servers.length * 22}
           marginTop={6}
-          x={x}
-          y={{
-            type: "band",
-            domain: servers,
-            label: null,
-            tickFormat: (id) => `server ${id}`,
-            grid: true,
-            padding: 0.2,
-          }}
+          y={{ domain: servers, label: null, tickFormat: (id) => `server ${id}`, grid: true, padding: 0.2 }}
           marks={[
             faults,
             barX(reigns, {

@@ -21,7 +21,7 @@ const MOST_TRIED = 3;
 const MOST_NEAR = 5;
 const NEAR = 10_000_000;
 
-export interface Placed {
+interface Placed {
   /** Index in the whole history. */
   readonly op: number;
   readonly zxid: number;

@@ -2,11 +2,11 @@
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
+import type { History } from "../history/history.ts";
 import { hex } from "./explain.ts";
-import { reignsOf } from "./series.ts";
 
 /** Maximum number of drawn operations; those closest to the relevant moment are drawn. */
-export const MAX_DRAWN = 10_000;
+const MAX_DRAWN = 10_000;
 const MAX_EVENTS = 3000;
 const MAX_ROWS = 5;
 /** Longest period in µs that is visible at first. */
@@ -94,6 +94,33 @@ export function lanesOf({ history, witness }: Judgement, few: readonly number[],
     strip: stripOf(invoked.subarray(0, count), endedAt),
     folded: [first, count - last],
   };
+}
+
+export interface Reign {
+  readonly server: number;
+  readonly epoch: number | null;
+  /** In µs. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A server leads from the line that says so until its next line. */
+export function reignsOf({ servers, endedAt }: History): Reign[] {
+  const reigns: Reign[] = [];
+  const open = new Map<number, { readonly from: number; readonly epoch: number | null }>();
+  const close = (server: number, to: number): void => {
+    const begun = open.get(server);
+    if (begun !== undefined) reigns.push({ server, ...begun, to });
+    open.delete(server);
+  };
+  for (const { t, server, state, epoch } of servers) {
+    // A paused leader still considers itself the leader.
+    if (state === "paused" || state === "resumed") continue;
+    close(server, t);
+    if (state === "leading") open.set(server, { from: t, epoch: epoch ?? null });
+  }
+  for (const server of [...open.keys()]) close(server, endedAt);
+  return reigns.sort((a, b) => a.from - b.from);
 }
 
 /** Places overlapping operations of one client in different rows. */

@@ -9,7 +9,7 @@ import { whole } from "./numbers.ts";
 import { type Drawing, SmallDiagram } from "./small-diagram.tsx";
 import { STYLE } from "./style.ts";
 
-export const OUTCOME_WORDS = { ok: "answered", fail: "refused", info: "unknown" };
+const OUTCOME_WORDS = { ok: "answered", fail: "refused", info: "unknown" };
 export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(([kind, word]) => [word, `var(--${kind})`] as const);
 
 /** A self-contained HTML file. */

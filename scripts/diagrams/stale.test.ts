@@ -27,6 +27,12 @@ test("docs/charts is up to date", () => {
   ).toEqual([]);
 });
 
+test("every attribute in an XML file has a value", () => {
+  for (const [name, text] of drawn.files) {
+    if (/\.(svg|scxml)$/.test(name)) expect(text, name).not.toMatch(/<\w+( [\w-]+="[^"]*")* [\w-]+[ >]/);
+  }
+});
+
 describe("figures are legible: text fits, nothing overlaps, no line runs through words", () => {
   const check = (pictures: readonly Picture[]): void => {
     expect(pictures.length).toBeGreaterThan(0);

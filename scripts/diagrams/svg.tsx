@@ -128,7 +128,8 @@ function svg(placed: Placed, title: string, prelude: ComponentChild, links: Link
 
 /** Marks the element with the state's path, or with both where two are drawn together, so that a viewer can highlight it. */
 function named({ state }: PlacedState, drawn: ComponentChild) {
-  return <g data-state={state.twin === undefined ? state.path : `${state.path} ${state.twin}`}>{drawn}</g>;
+  // The root has no path. Preact writes an empty attribute without a value, which XML does not allow.
+  return <g data-state={state.twin === undefined ? state.path || null : `${state.path} ${state.twin}`}>{drawn}</g>;
 }
 
 function box({ state, depth, ...area }: PlacedState) {

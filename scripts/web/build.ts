@@ -51,7 +51,7 @@ export interface Page {
 
 export const LAB: Page = { name: "lab", title: "Zoetrope: an ensemble in this tab" };
 /** Shown by the AdminServer (src/host/http). */
-export const LIVE: Page = { name: "live", title: "Zoetrope: live" };
+const LIVE: Page = { name: "live", title: "Zoetrope: live" };
 
 /** Writes `lab.html` and `live.html`. */
 export async function writePages(folder: string): Promise<void> {
