@@ -1,13 +1,14 @@
 /** `npm run tool -- NAME`: the commands that are too rare for an npm script of their own. */
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { TOOLS } from "./tools.ts";
 
-const list = [...TOOLS].map(([name, [, summary]]) => `  ${name.padEnd(17)}${summary}`);
+const summaries = [...TOOLS].map(([name, [, summary]]) => [name, summary]);
 const command = commandLine("npm run tool --", "Runs a development tool. Each has its own --help.")
   .argument("[name]")
   .argument("[arguments...]")
   .passThroughOptions()
-  .addHelpText("after", `\nTools:\n${list.join("\n")}`);
+  .addHelpText("after", ["\nTools:", ...formatTable(summaries, { indent: 2 })].join("\n"));
 
 await runTool(command, async (name, args) => {
   const [main] = TOOLS.get(name ?? command.help()) ?? [];

@@ -3,7 +3,6 @@
  * code 2, and numbers are parsed in one way.
  */
 
-import { parseArgs } from "node:util";
 import { Command, CommanderError, InvalidArgumentError, type OptionValues } from "@commander-js/extra-typings";
 import { FileFormatError } from "../common/errors.ts";
 
@@ -16,6 +15,9 @@ const EXIT_CODE_OF_MISUSE = 2;
 
 /** The parsed options of a command. */
 export type OptionsOf<C extends { opts(): unknown }> = ReturnType<C["opts"]>;
+
+/** Takes the arguments of a command as they were typed, and returns the exit code. */
+export type Runnable = (args: readonly string[]) => Promise<number>;
 
 /** The work of a command: receives the declared arguments, then the options, and returns the exit code. */
 type Main<Args extends unknown[], Options> = (...given: [...Args, Options]) => number | Promise<number>;
@@ -32,29 +34,23 @@ export function commandLine(name: string, description: string): Command {
     .configureOutput({ outputError: printMisuse });
 }
 
-export function setMain<Args extends unknown[], Options extends OptionValues>(
+/** Joins the declaration of a command and its work. Wrong usage and damaged files are reported. */
+export function runnable<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
   main: NoInfer<Main<Args, Options>>,
-): void {
-  command.action(async () => {
-    process.exitCode = await main(...command.processedArgs, command.opts());
-  });
-}
-
-/** Parses the arguments, runs the command and sets `process.exitCode`. Wrong usage and damaged files are reported. */
-export async function execute<Args extends unknown[], Options extends OptionValues>(
-  command: Command<Args, Options>,
-  args: readonly string[],
-): Promise<void> {
-  try {
-    await command.parseAsync(args, { from: "user" });
-  } catch (error) {
-    if (error instanceof UsageError) process.stderr.write(`${error.message}\n`);
-    else if (error instanceof FileFormatError) process.stderr.write(`${error.message}\n`);
-    else if (!(error instanceof CommanderError)) throw error;
-    // commander also throws after it has printed the help that was asked for.
-    process.exitCode = error instanceof CommanderError && error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
-  }
+): Runnable {
+  return async (args) => {
+    try {
+      command.parse(args, { from: "user" });
+      return await main(...command.processedArgs, command.opts());
+    } catch (error) {
+      // commander also throws after it has printed the help that was asked for.
+      if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
+      if (!(error instanceof UsageError || error instanceof FileFormatError)) throw error;
+      process.stderr.write(`${error.message}\n`);
+      return EXIT_CODE_OF_MISUSE;
+    }
+  };
 }
 
 /**
@@ -65,13 +61,12 @@ export async function execute<Args extends unknown[], Options extends OptionValu
  * await runTool(command, (files, { runs }) => 0);
  * ```
  */
-export function runTool<Args extends unknown[], Options extends OptionValues>(
+export async function runTool<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
   main: NoInfer<Main<Args, Options>>,
 ): Promise<void> {
   onClosedOutput(() => process.exit());
-  setMain(command, main);
-  return execute(command, process.argv.slice(2));
+  process.exitCode = await runnable(command, main)(process.argv.slice(2));
 }
 
 /** For a script that works at the top level: returns its arguments, or exits after help or wrong usage. */
@@ -125,57 +120,4 @@ function numberParser(expected: string, isValid: (value: number) => boolean): (t
 function printMisuse(message: string): void {
   const sentence = message.replace(/^error: (.)(.*?)\.?$/m, (_, first, rest) => `${first.toUpperCase()}${rest}.`);
   process.stderr.write(`${sentence.trimEnd()}\nSee --help.\n`);
-}
-
-// Everything below is being replaced by `commandLine` and `runTool`.
-
-/**
- * `main` receives the arguments and returns the exit code. Errors other than invalid arguments are printed with their
- * stack.
- */
-export async function runCommand(usage: string, main: (args: string[]) => number | Promise<number>): Promise<void> {
-  endWhenUnread();
-  const args = process.argv.slice(2);
-  if (args.includes("--help") || args.includes("-h")) {
-    process.stdout.write(`${usage.trim()}\n`);
-    return;
-  }
-  try {
-    process.exitCode = await main(args);
-  } catch (error) {
-    if (!isMisuse(error)) throw error;
-    process.stderr.write(`${sentenceOf(error)}\nSee --help.\n`);
-    process.exitCode = EXIT_CODE_OF_MISUSE;
-  }
-}
-
-/** Arguments of a command without options. Throws the errors of Node's parser. */
-export function filesOnly(args: readonly string[]): string[] {
-  return parseArgs({ args: [...args], options: {}, allowPositionals: true }).positionals;
-}
-
-/** Arguments of a command that takes none. Throws the errors of Node's parser. */
-export function noArguments(args: readonly string[]): void {
-  parseArgs({ args: [...args], options: {} });
-}
-
-/** The reader of the output has exited, so the command can stop. */
-export function endWhenUnread(): void {
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", (error: NodeJS.ErrnoException) => {
-      if (error.code !== "EPIPE") throw error;
-      process.exit();
-    });
-  }
-}
-
-/** Returns only the first sentence of a message by Node's parser. */
-function sentenceOf({ message }: Error): string {
-  return message.replace(/\. To specify a positional argument .*$/s, "").replace(/\.?$/, ".");
-}
-
-/** Whether the error was thrown by Node's argument parser, whose first sentence describes the problem. */
-export function isMisuse(error: unknown): error is Error {
-  if (error instanceof UsageError) return true;
-  return error instanceof Error && "code" in error && String(error.code).startsWith("ERR_PARSE_ARGS");
 }

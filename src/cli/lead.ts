@@ -1,23 +1,22 @@
 /** `zoetrope lead SERVER`: makes this server the leader of its running ensemble. */
 
-import { parseArgs } from "node:util";
 import { escapeControls } from "../common/untrusted-text.ts";
+import { commandLine, type OptionsOf, runnable, UsageError } from "./command-line.ts";
 
-const HELP = `Usage: zoetrope lead [OPTIONS] SERVER
-
-Makes the server with this number (its myid) the leader. Clients keep their connections, and no request fails.
-
-  --admin HOST:PORT,…    AdminServers of the ensemble; the present leader must be among them (127.0.0.1:8080).
-                         With https:// in front of an address, TLS is used
-  --auth digest:USER:PASSWORD
-                         the super user (DigestAuthenticationProvider.superDigest in zoo.cfg); required
-`;
-
-const OPTIONS = {
-  admin: { type: "string", default: "127.0.0.1:8080" },
-  auth: { type: "string" },
-  help: { type: "boolean", short: "h" },
-} as const;
+const command = commandLine(
+  "zoetrope lead",
+  "Makes a server the leader. Clients keep their connections, and no request fails.",
+)
+  .argument("<server>", "the number of the server (its myid)")
+  .option(
+    "--admin <host:port,…>",
+    "AdminServers of the ensemble; the present leader must be among them. With https:// in front of an address, TLS is used",
+    "127.0.0.1:8080",
+  )
+  .option(
+    "--auth <digest:user:password>",
+    "the super user (DigestAuthenticationProvider.superDigest in zoo.cfg); required",
+  );
 
 /** An answer to `/commands/lead`. */
 interface Answer {
@@ -30,36 +29,18 @@ const MISDIRECTED = 421;
 /** Time limit in ms for the answer of a server; longer than a server needs. */
 const PATIENCE_MS = 15_000;
 
-export async function leadCommand(args: readonly string[]): Promise<number> {
-  let given: ReturnType<typeof parsed>;
-  try {
-    given = parsed(args);
-  } catch (error) {
-    if (!(error instanceof TypeError && "code" in error)) throw error;
-    process.stderr.write(`${error.message}\n`);
-    return 2;
-  }
-  const { values, positionals } = given;
-  if (values.help === true) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  const [successor = "", ...more] = positionals;
-  if (!/^\d{1,3}$/.test(successor) || more.length > 0) {
-    const given = positionals.join(" ");
-    process.stderr.write(`SERVER is the number of one server, such as 2, not "${given}"; see zoetrope lead --help\n`);
-    return 2;
-  }
-  if (values.auth === undefined || !/^digest:\P{Cc}+$/u.test(values.auth)) {
-    process.stderr.write(
-      "Only the super user may do this: give --auth digest:USER:PASSWORD; see zoetrope lead --help\n",
-    );
-    return 2;
-  }
+export const leadCommand = runnable(command, lead);
+
+async function lead(successor: string, { admin, auth }: OptionsOf<typeof command>): Promise<number> {
+  if (!/^\d{1,3}$/.test(successor))
+    throw new UsageError(`The server is given by its number, such as 2, not "${successor}".`);
+  // Not checked by commander, whose message would repeat the password.
+  if (auth === undefined || !/^digest:\P{Cc}+$/u.test(auth))
+    throw new UsageError("Only the super user may do this: give --auth digest:USER:PASSWORD.");
   const problems: string[] = [];
   let leaderIsElsewhere = false;
-  for (const address of values.admin.split(",")) {
-    const { status, error } = await ask(address.trim(), successor, values.auth);
+  for (const address of admin.split(",")) {
+    const { status, error } = await ask(address.trim(), successor, auth);
     if (error === null) {
       process.stdout.write(`Server ${successor} leads.\n`);
       return 0;
@@ -72,10 +53,6 @@ export async function leadCommand(args: readonly string[]): Promise<number> {
   if (leaderIsElsewhere) problems.push("Name the leader's AdminServer with --admin.");
   process.stderr.write(`${problems.map(escapeControls).join("\n")}\n`);
   return 1;
-}
-
-function parsed(args: readonly string[]) {
-  return parseArgs({ args: [...args], allowPositionals: true, options: OPTIONS });
 }
 
 /** Status 0: the server did not answer, or does not know the command, like Apache ZooKeeper. */

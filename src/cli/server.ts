@@ -3,23 +3,26 @@ import { startFailure } from "../host/config/load-config.ts";
 import { processReportLog } from "../host/logging/report-log.ts";
 import { startServer } from "../host/start-server.ts";
 import { systemProperties } from "../server/config/properties.ts";
+import { commandLine, runnable } from "./command-line.ts";
+
+const command = commandLine("zoetrope server", "Runs one server in the foreground.")
+  .argument("<config>", "its zoo.cfg")
+  .option(
+    "-D <key=value>",
+    "set a key as in Java: -Dzookeeper.snapCount=10000",
+    (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
+  );
+
+export const serverCommand = runnable(command, (file, { D = [] }) => serve(file, D));
 
 /**
  * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it could not start or
- * its disk failed, 2 for invalid arguments and violated assertions.
+ * its disk failed, 2 for violated assertions.
  */
-export async function serverCommand(args: readonly string[]): Promise<number> {
-  const isProperty = (arg: string): boolean => arg.startsWith("-D");
-  const [file, ...more] = args.filter((arg) => !isProperty(arg));
-  if (file === undefined || more.length > 0 || file.startsWith("-")) {
-    const option = [file, ...more].find((arg) => arg?.startsWith("-"));
-    const wrong = option === undefined ? "A server needs one configuration" : `There is no option ${option}`;
-    process.stderr.write(`${wrong}: zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG\n`);
-    return 2;
-  }
+async function serve(file: string, properties: readonly string[]): Promise<number> {
   const report = processReportLog();
   try {
-    const server = await startServer(file, report, systemProperties(args.filter(isProperty)));
+    const server = await startServer(file, report, systemProperties(properties));
     const stop = (reason: string): void => {
       report({ level: "info", message: "the server stops", data: { reason } });
       server.stop();

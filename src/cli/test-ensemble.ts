@@ -6,24 +6,15 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { parseArgs } from "node:util";
+import { Option } from "@commander-js/extra-typings";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { foreignPage } from "../host/http/callers.ts";
 import { type Duration, type EnsembleSnapshot, TestEnsemble, type Tree } from "../testing/index.ts";
+import { commandLine, integer, type OptionsOf, runnable, UsageError } from "./command-line.ts";
 
 const HOST = "127.0.0.1";
 
-const HELP = `Usage: zoetrope test [OPTIONS]
-
-Runs an in-memory ensemble for tests in any language, until it is stopped. Prints the address for clients and the address for commands.
-
-  --servers N       number of servers (1)
-  --port PORT       client port of the first server; the others use the next ports (default: free ports)
-  --clock running   time passes normally, and faster with /advance (default);
-          manual    time passes only with /advance
-  --json            print {"connectString", "control"} as one line of JSON
-  --stdin           exit when standard input is closed, so that it ends together with the test
-
+const CONTROL_HELP = `
 Commands, as POST requests with JSON to the control address:
   /advance   {"by": "30 s"}                 lets time pass
   /expire    {"session": "0x1…"}            expires a session at once
@@ -36,8 +27,27 @@ Commands, as POST requests with JSON to the control address:
   /fill      {"tree": {"/a": "data"}}
   /tree      → {"/a": "data"}
   /snapshot  → {"snapshot": 1}              /reset {"snapshot": 1}; without a number: the state at the start
-  /ready     waits for a leader             /state → {"leader", "nowMs", "connectString"}
-`;
+  /ready     waits for a leader             /state → {"leader", "nowMs", "connectString"}`;
+
+const declaration = commandLine(
+  "zoetrope test",
+  `Runs an in-memory ensemble for tests in any language, until it is stopped. Prints the address for clients and the
+  address for commands.`,
+)
+  .option("--servers <n>", "number of servers", integer(1, 15), 1)
+  .option(
+    "--port <port>",
+    "client port of the first server; the others use the next ports (default: free ports)",
+    integer(1),
+  )
+  .addOption(
+    new Option("--clock <kind>", "running: time passes normally, and faster with /advance; manual: only with /advance")
+      .choices(["running", "manual"] as const)
+      .default("running" as const),
+  )
+  .option("--json", 'print {"connectString", "control"} as one line of JSON')
+  .option("--stdin", "exit when standard input is closed, so that it ends together with the test")
+  .addHelpText("after", CONTROL_HELP);
 
 interface Arguments {
   readonly by?: Duration;
@@ -51,20 +61,12 @@ interface Arguments {
 
 type Command = (given: Arguments) => unknown;
 
-export async function testCommand(args: readonly string[]): Promise<number> {
-  let options: ReturnType<typeof parse>;
-  try {
-    options = parse(args);
-  } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n`);
-    return 2;
-  }
-  if (options.help) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  const { servers, port, clock } = options;
-  const ports = port === null ? true : Array.from({ length: servers }, (_, index) => port + index);
+export const testCommand = runnable(declaration, serve);
+
+async function serve({ servers, port, clock, json, stdin }: OptionsOf<typeof declaration>): Promise<number> {
+  const highest = 65_535 - servers;
+  if (port !== undefined && port > highest) throw new UsageError(`--port is a port from 1 to ${highest}, not ${port}.`);
+  const ports = port === undefined ? true : Array.from({ length: servers }, (_, index) => port + index);
   let ensemble: TestEnsemble;
   try {
     ensemble = await TestEnsemble.start({ servers, ports, clock });
@@ -82,40 +84,15 @@ export async function testCommand(args: readonly string[]): Promise<number> {
   await once(control, "listening");
   const address = `http://${HOST}:${(control.address() as AddressInfo).port}`;
   const { connectString } = ensemble;
-  const told = options.json
+  const told = json
     ? JSON.stringify({ connectString, control: address })
     : `Clients:  ${connectString}\nCommands: ${address}`;
   process.stdout.write(`${told}\n`);
-  await ended(options.stdin);
+  await ended(stdin === true);
   control.closeAllConnections();
   control.close();
   await ensemble.stop();
   return 0;
-}
-
-function parse(args: readonly string[]) {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      servers: { type: "string", default: "1" },
-      port: { type: "string" },
-      clock: { type: "string", default: "running" },
-      json: { type: "boolean", default: false },
-      stdin: { type: "boolean", default: false },
-      help: { type: "boolean", short: "h", default: false },
-    },
-  });
-  const { json, stdin, help, clock } = values;
-  if (clock !== "running" && clock !== "manual") throw new Error(`--clock is running or manual, not "${clock}".`);
-  const servers = numberIn("--servers", values.servers, 1, 15);
-  const port = values.port === undefined ? null : numberIn("--port", values.port, 1, 65535 - servers);
-  return { servers, port, clock, json, stdin, help } as const;
-}
-
-function numberIn(option: string, text: string, least: number, most: number): number {
-  const number = Number(text);
-  if (Number.isInteger(number) && number >= least && number <= most) return number;
-  throw new Error(`${option} is a number from ${least} to ${most}, not "${text}".`);
 }
 
 function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {

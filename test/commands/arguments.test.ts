@@ -8,12 +8,13 @@ import { expect, onTestFinished, test } from "vitest";
 import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-/** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runCommand`. */
+const NAMES = ["server", "start", "cli", "lead", "check-migration", "test", "explain", "version", "help"];
+const DATA_COMMANDS = ["backup", "restore", "inspect", "compare", "cut"];
+
+/** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runTool`. */
 const COMMANDS: readonly (readonly string[])[] = [
-  ...["server", "start", "cli", "lead", "check-migration", "test", "explain", "version", "help"].map((name) => [
-    "bin/zoetrope",
-    name,
-  ]),
+  ...[...NAMES, ...DATA_COMMANDS].map((name) => ["bin/zoetrope", name]),
+  ["bin/zoetrope"],
   ["bin/build.js"],
   ["build/bench/comparison/history-main.js"],
 ];
@@ -54,9 +55,18 @@ test("a wrong option is answered with a sentence that names it", async () => {
   for (const [index, { code, output, errors }] of outcomes.entries()) {
     const name = COMMANDS[index];
     expect([name, output, errors]).toEqual([name, "", expect.stringMatching(/^[A-Z].*--no-such-option/)]);
-    expect([name, code]).not.toEqual([name, 0]);
+    // The shell has the exit codes of zkCli.sh.
+    expect([name, code]).toEqual([name, name?.includes("cli") ? 1 : 2]);
     expect(errors).not.toMatch(/^\s+at /m);
   }
+});
+
+test("`zoetrope server` loads neither effect nor the other commands", async () => {
+  const options = { cwd: inCheckout("."), env: { NODE_DEBUG: "esm" } };
+  const { stderr } = await execa(process.execPath, ["bin/zoetrope", "server", "--help"], options);
+  expect(stderr).not.toContain("node_modules/effect/");
+  const loaded = new Set(stderr.match(/(?<=build\/src\/cli\/)[\w/-]+/g));
+  expect(loaded).toEqual(new Set(["main", "command-line", "table", "server"]));
 });
 
 test("an invalid server id is named", async () => {
@@ -64,7 +74,7 @@ test("an invalid server id is named", async () => {
   expect([code, errors]).toEqual([2, expect.stringContaining('not "two"')]);
 });
 
-test("every npm script parses its arguments and prints its usage with runCommand", () => {
+test("every npm script parses its arguments and prints its usage with runTool", () => {
   const { scripts } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
     readonly scripts: Readonly<Record<string, string>>;
   };
@@ -73,7 +83,7 @@ test("every npm script parses its arguments and prints its usage with runCommand
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");
-    expect([module, source]).toEqual([module, expect.stringMatching(/^await runCommand\(USAGE, .*(args|files|main)/m)]);
+    expect([module, source]).toEqual([module, expect.stringMatching(/^await runTool\(/m)]);
   }
 });
 

@@ -149,7 +149,7 @@ test("a data directory that cannot be created is refused with one sentence", asy
 test("--help is accepted", async () => {
   const { exitCode, output } = await zoetrope("start", "--help");
   expect(exitCode).toBe(0);
-  expect(output).toMatch(/^Zoetrope .*\n\n {2}zoetrope server/);
+  expect(output).toMatch(/^Usage: zoetrope start .*--client-port/s);
 });
 
 test("wrong options are reported in one sentence", async () => {

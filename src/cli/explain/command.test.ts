@@ -39,7 +39,7 @@ test("missing traces are listed, and an incomplete last line is accepted", async
 });
 
 test.for([
-  [[], "No file is given."],
+  [[], "Missing required argument 'files'."],
   [["--loud", "x"], "Unknown option '--loud'"],
   [["/no/such/file"], "/no/such/file cannot be read: ENOENT"],
 ] as const)("%j is reported in one sentence with exit code 2", async ([args, sentence]) => {

@@ -2,7 +2,6 @@
 
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { parseArgs } from "node:util";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { type Life, LifeReader } from "../../common/incidents/lives.ts";
@@ -12,33 +11,30 @@ import { sentenceOf } from "../../common/incidents/sentences.ts";
 import { TraceLine } from "../../common/telemetry/trace.schema.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
+import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
 import { decodeJson } from "../json-files.ts";
 import { leaderlessOf } from "./leaderless.ts";
 import { joinLogs, LogReader } from "./log-reader.ts";
 
-const HELP = `Usage: zoetrope explain [--json | --page PAGE] FILE…
+const command = commandLine(
+  "zoetrope explain",
+  `Shows when an ensemble had no leader, which servers were unavailable, and why: a server was killed, stopped, paused,
+  removed from the list of servers or disconnected from the others, or its disk failed. Logs also show who led, slow and
+  full disks, expired sessions and refused connections. If the files do not show the cause, the report says so.
 
-  Shows when an ensemble had no leader, which servers were unavailable, and why: a server was killed, stopped, paused, removed
-  from the list of servers or disconnected from the others, or its disk failed. Logs also show who led, slow and full
-  disks, expired sessions and refused connections. If the files do not show the cause, the report says so.
+  Traces show more causes than logs. Give the files of all servers to find all causes. Apache's logs contain no time
+  zone; their times are read as UTC.`,
+)
+  .argument(
+    "<files...>",
+    "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, written with zoetrope.traceFile=FILE in its zoo.cfg",
+  )
+  .option("--json", "one JSON object per line for each incident")
+  .option("--page <page>", "also write this web page, which plays the steps in the traces or logs");
 
-  FILE    a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, written with
-          zoetrope.traceFile=FILE in its zoo.cfg. Traces show more causes than logs. Give the files of all servers to
-          find all causes. Apache's logs contain no time zone; their times are read as UTC.
-  --json  one JSON object per line for each incident
-  --page  also writes a web page, PAGE, that plays the steps in the traces or logs
-`;
+export const explainCommand = runnable(command, explain);
 
-export async function explainCommand(args: readonly string[]): Promise<number> {
-  let options: ReturnType<typeof parse>;
-  try {
-    options = parse(args);
-  } catch (error) {
-    return complain(`${(error as Error).message}\n\n${HELP}`);
-  }
-  const { files, page, json, help } = options;
-  if (help) return print(HELP);
-  if (files.length === 0) return complain(`No file is given.\n\n${HELP}`);
+async function explain(files: readonly string[], { page, json }: OptionsOf<typeof command>): Promise<number> {
   const traced: Life[] = [];
   const logs: LogReader[] = [];
   for (const file of files) {
@@ -47,41 +43,26 @@ export async function explainCommand(args: readonly string[]): Promise<number> {
       if (reader instanceof LogReader) logs.push(reader);
       else traced.push(...reader.lives);
     } catch (error) {
-      if (error instanceof FileFormatError) return complain(`${error.message}\n`);
-      return complain(`${file} cannot be read: ${(error as Error).message}\n`);
+      if (error instanceof FileFormatError) throw error;
+      throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
     }
   }
   const logged = joinLogs(logs);
   // If there are a trace and a log of the same server, the trace is used, because it contains more.
   const lives = [...traced, ...logged.lives.filter(({ server }) => !traced.some((life) => life.server === server))];
   if (lives.length === 0 && logged.notes.length === 0)
-    return complain(`No trace or log of a server is in ${files.join(", ")}.\n`);
+    throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
   const incidents = incidentsOf(lives);
   const notes = [...logged.notes, ...leaderlessOf(lives, incidents)];
-  if (page !== undefined) {
-    const problem = writePage(page, recordingOf(lives, incidents, notes));
-    if (problem !== null) return complain(problem);
-  }
-  return print(json ? jsonLines(incidents, notes) : reportText(incidents, notes, lives));
+  if (page !== undefined) writePage(page, recordingOf(lives, incidents, notes));
+  process.stdout.write(json ? jsonLines(incidents, notes) : reportText(incidents, notes, lives));
+  return 0;
 }
 
-function parse(args: readonly string[]) {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: {
-      json: { type: "boolean", default: false },
-      page: { type: "string" },
-      help: { type: "boolean", short: "h", default: false },
-    },
-  });
-  return { ...values, files: positionals };
-}
-
-/** Writes the live page with the recording in it. @returns an error message, or null */
-function writePage(file: string, recording: Recording): string | null {
+/** Writes the live page with the recording in it. */
+function writePage(file: string, recording: Recording): void {
   const page = builtFile("live.html");
-  if (page === null) return "The page is not built: npm run build builds it.\n";
+  if (page === null) throw new UsageError("The page is not built: npm run build builds it.");
   const data = JSON.stringify(recording).replaceAll("<", "\\u003c");
   const element = `<script type="application/json" id="recording">${data}</script>`;
   try {
@@ -92,9 +73,8 @@ function writePage(file: string, recording: Recording): string | null {
       // The page contains what the logs and traces contain.
       { mode: 0o600 },
     );
-    return null;
   } catch (error) {
-    return `${file} cannot be written: ${(error as Error).message}\n`;
+    throw new UsageError(`${file} cannot be written: ${(error as Error).message}`);
   }
 }
 
@@ -157,14 +137,4 @@ function jsonLines(incidents: readonly Incident[], notes: readonly Note[]): stri
   return findingsOf(incidents, notes)
     .map((finding) => `${escapeControls(JSON.stringify(finding))}\n`)
     .join("");
-}
-
-function print(text: string): number {
-  process.stdout.write(text);
-  return 0;
-}
-
-function complain(text: string): number {
-  process.stderr.write(text);
-  return 2;
 }

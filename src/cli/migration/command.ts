@@ -3,53 +3,36 @@
  * the other, or returns to Apache ZooKeeper. Changes nothing.
  */
 
-import { parseArgs } from "node:util";
 import { BadArguments } from "../../client/errors.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
+import { commandLine, runnable, UsageError } from "../command-line.ts";
+import { formatTable } from "../table.ts";
 import { checkFiles, type FilesCheck } from "./check-files.ts";
 import { nameOf, planFor } from "./plan.ts";
 import { type Member, type Software, survey } from "./survey.ts";
 
-const HELP = `Usage: zoetrope check-migration [OPTIONS] SERVERS
+const command = commandLine(
+  "zoetrope check-migration",
+  `Tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while clients
+  work. Call it before each step and after the last one. It checks that every server is caught up, and names the next one.
+  It changes nothing.
 
-Tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while clients work. Call it before
-each step and after the last one. It checks that every server is caught up, and names the next one. It changes nothing.
+  Exit code 0: the next server can be replaced, or all are. 1: not yet, and why.`,
+)
+  .argument("<servers>", "the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)")
+  .option(
+    "--config <file>",
+    "on the machine of the next server: its zoo.cfg. Checks the settings and the data directory too",
+  )
+  .option("--back", "from Zoetrope to Apache ZooKeeper");
 
-  SERVERS          the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)
-  --config FILE    on the machine of the next server: its zoo.cfg. Checks the settings and the data directory too
-  --back           from Zoetrope to Apache ZooKeeper
-
-Exit code 0: the next server can be replaced, or all are. 1: not yet, and why.
-`;
-
-const OPTIONS = {
-  config: { type: "string" },
-  back: { type: "boolean", default: false },
-  help: { type: "boolean", short: "h" },
-} as const;
-
-export async function checkMigrationCommand(args: readonly string[]): Promise<number> {
+export const checkMigrationCommand = runnable(command, async (servers, { back, config = null }) => {
   try {
-    const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options: OPTIONS });
-    const [servers, ...more] = positionals;
-    if (values.help === true) {
-      process.stdout.write(HELP);
-      return 0;
-    }
-    if (servers === undefined || more.length > 0) {
-      process.stderr.write(
-        "SERVERS is one list of addresses, such as zk1:2181,zk2:2181; see zoetrope check-migration --help\n",
-      );
-      return 2;
-    }
-    return await check(servers, values.back ? "ZooKeeper" : "Zoetrope", values.config ?? null);
+    return await check(servers, back ? "ZooKeeper" : "Zoetrope", config);
   } catch (error) {
-    const isUsage = (error instanceof TypeError && "code" in error) || error instanceof BadArguments;
-    if (!isUsage) throw error;
-    process.stderr.write(`${error.message}\n`);
-    return 2;
+    throw error instanceof BadArguments ? new UsageError(error.message) : error;
   }
-}
+});
 
 async function check(servers: string, to: Software, file: string | null): Promise<number> {
   const files: FilesCheck = file === null ? { id: null, problems: [], remarks: [] } : await checkFiles(file, to);
@@ -82,17 +65,16 @@ function steps(to: Software, file: string | null, servers: string): string[] {
   const commands =
     to === "Zoetrope"
       ? [
-          ["zkServer.sh stop", "or systemctl stop zookeeper"],
-          [`zoetrope server ${config}`, "the same zoo.cfg and data directory, as the same user"],
+          ["zkServer.sh stop", "# or systemctl stop zookeeper"],
+          [`zoetrope server ${config}`, "# the same zoo.cfg and data directory, as the same user"],
         ]
       : [
-          ["systemctl stop zoetrope", "or SIGTERM to its process"],
-          [`zkServer.sh start ${config}`, "Apache's, with the same zoo.cfg and data directory, as the same user"],
+          ["systemctl stop zoetrope", "# or SIGTERM to its process"],
+          [`zkServer.sh start ${config}`, "# Apache's, with the same zoo.cfg and data directory, as the same user"],
         ];
-  const width = Math.max(...commands.map(([command = ""]) => command.length));
   return [
     "On its machine:",
-    ...commands.map(([command = "", comment]) => `  ${command.padEnd(width)}  # ${comment}`),
+    ...formatTable(commands, { indent: 2 }),
     "Then check again:",
     `  zoetrope check-migration${back} ${servers}`,
   ];
@@ -106,13 +88,7 @@ function table(members: readonly Member[]): string[] {
     mode ?? "does not serve",
     problem === null ? "caught up" : "not caught up",
   ]);
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
-  return rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column]!))
-      .join("  ")
-      .trimEnd(),
-  );
+  return formatTable(rows);
 }
 
 function say(...lines: readonly string[]): void {

@@ -12,6 +12,7 @@ import { execa, type Subprocess } from "execa";
 import { makeDirectory } from "../../host/config/load-config.ts";
 import { lockDirectories } from "../../host/disk/directory-lock.ts";
 import { StartError } from "../../host/start-error.ts";
+import { runnable, UsageError } from "../command-line.ts";
 import { modeOf } from "../four-letter-query.ts";
 import {
   type EnsemblePlan,
@@ -19,8 +20,8 @@ import {
   type MemberPlan,
   planEnsemble,
   sessionSecretFile,
+  startCommandLine,
   superPasswordFile,
-  UsageError,
   zooCfg,
 } from "./ensemble-plan.ts";
 import { choosePorts } from "./free-ports.ts";
@@ -44,22 +45,14 @@ interface End {
 }
 
 /** Runs until Ctrl-C, or until the last server has ended. */
-export async function startCommand(args: readonly string[]): Promise<number> {
-  let plan: EnsemblePlan;
-  let release: () => void;
-  try {
-    ({ plan, release } = await prepare(planEnsemble(args)));
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`${error.message}\n`);
-    return 2;
-  }
+export const startCommand = runnable(startCommandLine, async (options) => {
+  const { plan, release } = await prepare(planEnsemble(options));
   try {
     return await new Promise<number>((resolve) => new Ensemble(plan, resolve).start());
   } finally {
     release();
   }
-}
+});
 
 class Ensemble {
   readonly #plan: EnsemblePlan;

@@ -1,9 +1,12 @@
 import { expect, test } from "vitest";
 import { parseConfig, withMyId } from "../../server/config/config.ts";
-import { planEnsemble, zooCfg } from "./ensemble-plan.ts";
+import { planEnsemble, startCommandLine, zooCfg } from "./ensemble-plan.ts";
+
+startCommandLine.configureOutput({ outputError: () => {} });
+const planFor = (args: readonly string[]) => planEnsemble(startCommandLine.parse(args, { from: "user" }).opts());
 
 test("the default is three servers with the usual ports", () => {
-  const plan = planEnsemble([]);
+  const plan = planFor([]);
   expect(
     plan.members.map(({ clientPort, quorumPort, electionPort }) => [clientPort, quorumPort, electionPort]),
   ).toEqual([
@@ -14,21 +17,22 @@ test("the default is three servers with the usual ports", () => {
 });
 
 test("options set number, ports and data directory", () => {
-  const plan = planEnsemble(["--servers", "5", "--client-port=4000", "--data", "/tmp/d"]);
+  const plan = planFor(["--servers", "5", "--client-port=4000", "--data", "/tmp/d"]);
   expect(plan.members.at(-1)).toMatchObject({ id: 5, clientPort: 4004, directory: "/tmp/d/5" });
 });
 
 test.each([
   [["--servers", "2"], "--servers is 1, 3 or 5, not 2."],
-  [["--client-port", "http"], "--client-port is a port from 1 to 65533, not http."],
-  [["--prot", "1"], "Unknown option '--prot'"],
-  [["extra"], "Unexpected argument 'extra'"],
+  [["--client-port", "http"], "argument 'http' is invalid. It must be a whole number"],
+  [["--client-port", "65534"], "--client-port is a port from 1 to 65533, not 65534."],
+  [["--prot", "1"], "unknown option '--prot'"],
+  [["extra"], "too many arguments"],
 ])("%j is reported in one sentence", (args, sentence) => {
-  expect(() => planEnsemble(args)).toThrow(sentence);
+  expect(() => planFor(args)).toThrow(sentence);
 });
 
 test("a member's generated configuration causes no warning", () => {
-  const plan = planEnsemble(["--data", "/tmp/d"]);
+  const plan = planFor(["--data", "/tmp/d"]);
   const { config, warnings } = withMyId(
     parseConfig(zooCfg(plan, plan.members[1]!, "password"), "zoo.cfg", () => "a secret of enough length"),
     "2",
@@ -38,7 +42,7 @@ test("a member's generated configuration causes no warning", () => {
 });
 
 test("a single server is standalone", () => {
-  const plan = planEnsemble(["--servers", "1", "--data", "/tmp/d"]);
+  const plan = planFor(["--servers", "1", "--data", "/tmp/d"]);
   expect(
     parseConfig(zooCfg(plan, plan.members[0]!, "password"), "zoo.cfg", () => "a secret of enough length"),
   ).toMatchObject({

@@ -1,7 +1,7 @@
 /** The servers that `zoetrope start` will run, with their ports and directories, and the zoo.cfg of each. */
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { commandLine, integer, type OptionsOf, UsageError } from "../command-line.ts";
 
 export interface MemberPlan {
   readonly id: number;
@@ -19,27 +19,26 @@ export interface EnsemblePlan {
   readonly dataDir: string;
 }
 
-/** Invalid options; the message is a full sentence. */
-export class UsageError extends Error {
-  override readonly name = "UsageError";
-}
-
 /** The usual ports: 2181 for clients, 2888 for the quorum, 3888 for elections. */
 const QUORUM_OFFSET = 2888 - 2181;
 const ELECTION_OFFSET = 3888 - 2181;
 const ADMIN_PORT = 8080;
 export const HOST = "127.0.0.1";
 
+export const startCommandLine = commandLine(
+  "zoetrope start",
+  "Runs an ensemble on this machine, one process per server. A killed server is restarted after 5 seconds.",
+)
+  .option("--servers <1|3|5>", "number of servers", integer(1), 3)
+  .option("--client-port <port>", "of the first server; the others use the next ports", integer(1), 2181)
+  .option("--data <dir>", "directory for their data", "./data");
+
 /** @throws UsageError */
-export function planEnsemble(args: readonly string[]): EnsemblePlan {
-  const values = parseOptions(args);
-  const servers = Number(values.servers);
-  if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${values.servers}.`);
-  const first = Number(values["client-port"]);
+export function planEnsemble({ servers, clientPort: first, data }: OptionsOf<typeof startCommandLine>): EnsemblePlan {
+  if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${servers}.`);
   const highest = 65_536 - servers;
-  if (!/^\d+$/.test(values["client-port"]) || first < 1 || first > highest)
-    throw new UsageError(`--client-port is a port from 1 to ${highest}, not ${values["client-port"]}.`);
-  const dataDir = resolve(values.data);
+  if (first > highest) throw new UsageError(`--client-port is a port from 1 to ${highest}, not ${first}.`);
+  const dataDir = resolve(data);
   const members = Array.from({ length: servers }, (_, index) => ({
     id: index + 1,
     clientPort: first + index,
@@ -49,16 +48,6 @@ export function planEnsemble(args: readonly string[]): EnsemblePlan {
     directory: join(dataDir, String(index + 1)),
   }));
   return { members, dataDir };
-}
-
-function parseOptions(args: readonly string[]): { servers: string; "client-port": string; data: string } {
-  const text = (value: string) => ({ type: "string", default: value }) as const;
-  const options = { servers: text("3"), "client-port": text("2181"), data: text("data") };
-  try {
-    return parseArgs({ args: [...args], options, strict: true }).values;
-  } catch (error) {
-    throw new UsageError(`${(error as Error).message}.`);
-  }
 }
 
 export function sessionSecretFile({ dataDir }: EnsemblePlan): string {

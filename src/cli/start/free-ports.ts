@@ -3,7 +3,8 @@
  */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { type EnsemblePlan, HOST, type MemberPlan, UsageError } from "./ensemble-plan.ts";
+import { UsageError } from "../command-line.ts";
+import { type EnsemblePlan, HOST, type MemberPlan } from "./ensemble-plan.ts";
 
 /** Start of the range that is searched for free ports; no well-known service uses it. */
 const FIRST_SPARE = 10_000;

@@ -1,7 +1,6 @@
 /** `zoetrope backup SOURCE TARGET`: keeps a copy of a server's data directory up to date, second by second. */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { formatZxid, NO_ZXID } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
@@ -10,44 +9,41 @@ import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { processReportLog } from "../../../host/logging/report-log.ts";
 import type { DiskClient } from "../../../server/persistence/disk-client.ts";
 import { Purge } from "../../../server/persistence/purge.ts";
+import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { Backup, type PassResult } from "../backup.ts";
 import { DiskRefusal, Refusal } from "../refusal.ts";
 import { asideDirs, historyOf, makePrivate, type OpenDirectory, openDirectory } from "./places.ts";
 
-const HELP = `Usage: zoetrope backup [OPTIONS] SOURCE TARGET
-
-Copies a server's snapshots and logs every second until it is stopped; the server can be running. Only its owner can read the copy.
-After an interruption, run the command again to continue, also with another server of the same ensemble as the source.
-
-  SOURCE      a zoo.cfg or a data directory, of this server or Apache ZooKeeper's
-  TARGET      a directory for the copy
-  --once      copy the current data, then exit
-  --keep N    keep the newest N snapshots and the logs after them, remove the rest (default: keep everything)
-`;
+export const backupCommandLine = commandLine(
+  "zoetrope backup",
+  `Copies a server's snapshots and logs every second until it is stopped; the server can be running. Only its owner can
+  read the copy. After an interruption, run the command again to continue, also with another server of the same ensemble
+  as the source.`,
+)
+  .argument("<source>", "a zoo.cfg or a data directory, of this server or Apache ZooKeeper's")
+  .argument("<target>", "a directory for the copy")
+  .option("--once", "copy the current data, then exit")
+  .option(
+    "--keep <n>",
+    "keep the newest n snapshots and the logs after them, remove the rest (default: keep everything)",
+  );
 
 const EVERY_MS = 1000;
 
-export async function backup(args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: {
-      once: { type: "boolean", default: false },
-      keep: { type: "string" },
-      help: { type: "boolean", short: "h" },
-    },
-  });
-  const [source, target, ...more] = positionals;
-  if (values.help === true) return help(process.stdout, 0);
-  if (source === undefined || target === undefined || more.length > 0) return help(process.stderr, 2);
-  const keep = values.keep === undefined ? null : Number(values.keep);
+export async function backup(
+  source: string,
+  target: string,
+  options: OptionsOf<typeof backupCommandLine>,
+): Promise<number> {
+  const { once = false } = options;
+  const keep = options.keep === undefined ? null : Number(options.keep);
   if (keep !== null && !(Number.isInteger(keep) && keep > 0))
-    throw new Refusal(`--keep is a number of snapshots, not ${values.keep}.`);
+    throw new Refusal(`--keep is a number of snapshots, not ${options.keep}.`);
   const report = processReportLog();
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   process.on("SIGTERM", stop).on("SIGINT", stop);
-  const from = await waitForFiles(source, values.once, stopped.signal, report);
+  const from = await waitForFiles(source, once, stopped.signal, report);
   if (from === null) return 0;
   const to = makePrivate(target);
   const release = await lockDirectories([target], {
@@ -72,7 +68,7 @@ export async function backup(args: readonly string[]): Promise<number> {
     });
     for (let first = true; ; first = false) {
       // Copies once more after the request to stop, so that the copy is complete up to that moment.
-      const last = values.once || stopped.signal.aborted;
+      const last = once || stopped.signal.aborted;
       try {
         const result = await running.pass();
         if (first || result.snapshots.length > 0)
@@ -121,9 +117,4 @@ function summaryOf({ txns, snapshots, lastZxid }: PassResult): Record<string, un
 
 function purge(disk: DiskClient, retain: number, report: Reporter): Promise<void> {
   return new Promise((resolve) => new Purge(disk, retain, report, resolve).start());
-}
-
-function help(stream: NodeJS.WritableStream, exitCode: number): number {
-  stream.write(HELP);
-  return exitCode;
 }

@@ -5,34 +5,31 @@ import { escapeLines } from "../../../common/untrusted-text.ts";
 import { StartError } from "../../../host/start-error.ts";
 import { ConfigError } from "../../../server/config/config.ts";
 import { EpochError } from "../../../server/persistence/new-history.ts";
+import { type Runnable, runnable } from "../../command-line.ts";
 import { Refusal } from "../refusal.ts";
-import { backup } from "./backup.ts";
-import { compare } from "./compare.ts";
-import { cut } from "./cut.ts";
-import { inspect } from "./inspect.ts";
-import { restore } from "./restore.ts";
+import { backup, backupCommandLine } from "./backup.ts";
+import { compare, compareCommandLine } from "./compare.ts";
+import { cut, cutCommandLine } from "./cut.ts";
+import { inspect, inspectCommandLine } from "./inspect.ts";
+import { restore, restoreCommandLine } from "./restore.ts";
 
-/** Throws TypeError for wrong arguments, as parseArgs does. */
-type ArchiveCommand = (args: readonly string[]) => Promise<number>;
-
-export const backupCommand = withErrorMessages(backup);
-export const restoreCommand = withErrorMessages(restore);
-export const inspectCommand = withErrorMessages(inspect);
-export const cutCommand = withErrorMessages(cut);
+export const backupCommand = withErrorMessages(runnable(backupCommandLine, backup));
+export const restoreCommand = withErrorMessages(runnable(restoreCommandLine, restore));
+export const inspectCommand = withErrorMessages(runnable(inspectCommandLine, inspect));
+export const cutCommand = withErrorMessages(runnable(cutCommandLine, cut));
 /** Like diff, the command exits with 1 if there are differences. */
-export const compareCommand = withErrorMessages(compare, 2);
+export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);
 
-/** Prints an expected failure as one sentence and exits with `failure`, or with 2 if the arguments are wrong. */
-function withErrorMessages(command: ArchiveCommand, failure = 1): ArchiveCommand {
+/** Prints an expected failure as one sentence and exits with `failure`. */
+function withErrorMessages(command: Runnable, failure = 1): Runnable {
   return async (args) => {
     try {
       return await command(args);
     } catch (error) {
-      const isUsage = error instanceof TypeError && "code" in error;
-      if (!isUsage && !isExpected(error)) throw error;
+      if (!isExpected(error)) throw error;
       const { cause } = error;
       process.stderr.write(escapeLines(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`));
-      return isUsage ? 2 : failure;
+      return failure;
     }
   };
 }

@@ -1,39 +1,35 @@
 /** `zoetrope compare A B`: lists the nodes that differ between two directories or snapshots. */
 
-import { parseArgs } from "node:util";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { Database } from "../../../server/tree/database.ts";
+import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { differences } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { momentOf, openDirectory, type Place, placeOf } from "./places.ts";
 
-const HELP = `Usage: zoetrope compare [--at MOMENT] FIRST SECOND
+export const compareCommandLine = commandLine(
+  "zoetrope compare",
+  `Shows the nodes that differ between two data directories, backups or snapshots: data, ACLs, versions, zxids and times.
+  Exits with 0 if they are equal, 1 if not, 2 on errors. Directories are compared at the last txn that both have, so the
+  servers can be running.`,
+)
+  .argument("<first>")
+  .argument("<second>")
+  .option("--at <moment>", "compare at this time (2026-12-18T09:30:00Z) or zxid (0x500000012)");
 
-Shows the nodes that differ between two data directories, backups or snapshots: data, ACLs, versions, zxids and times. Exits with 0 if they
-are equal, 1 if not, 2 on errors. Directories are compared at the last txn that both have, so the servers can be running.
-
-  --at MOMENT   compare at this time (2026-12-18T09:30:00Z) or zxid (0x500000012)
-`;
-
-export async function compare(args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: { at: { type: "string" }, help: { type: "boolean", short: "h" } },
-  });
-  const [one, other, ...more] = positionals;
-  if (values.help === true || one === undefined || other === undefined || more.length > 0) {
-    (values.help === true ? process.stdout : process.stderr).write(HELP);
-    return values.help === true ? 0 : 2;
-  }
+export async function compare(
+  one: string,
+  other: string,
+  options: OptionsOf<typeof compareCommandLine>,
+): Promise<number> {
   const places = [placeOf(one), placeOf(other)] as const;
   await using first = openDirectory(places[0].dirs);
   await using second = openDirectory(places[1].dirs);
   const both = [first.directory, second.directory] as const;
   const lasts = await Promise.all(both.map((directory) => directory.lastZxid()));
-  const at = values.at === undefined ? (Math.min(...lasts) as Zxid) : await momentOf(both[0], values.at);
+  const at = options.at === undefined ? (Math.min(...lasts) as Zxid) : await momentOf(both[0], options.at);
   const [a, b] = await Promise.all([treeOf(places[0], both[0], at), treeOf(places[1], both[1], at)]);
   process.stdout.write(
     `${one} at ${formatZxid(a.lastProcessedZxid)}, ${other} at ${formatZxid(b.lastProcessedZxid)}\n`,

@@ -2,7 +2,6 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as passes } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
@@ -10,6 +9,7 @@ import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
 import { snapshotName } from "../../../server/persistence/file-names.ts";
 import { beginHistory, firstZxidAfter } from "../../../server/persistence/new-history.ts";
+import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { type Damage, findDamage } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { done } from "../disk-calls.ts";
@@ -20,32 +20,25 @@ import { asideDirs, environment, historyOf, openDirectory } from "./places.ts";
 /** Time until a server that writes to the log has completed a txn. */
 const LOOK_AGAIN_MS = 300;
 
-const HELP = `Usage: zoetrope cut [--after ZXID] DIRECTORY
+export const cutCommandLine = commandLine(
+  "zoetrope cut",
+  `Shows where damage in a server's history prevents its start, and what would be lost by removing the damaged end.
 
-Shows where damage in a server's history prevents its start, and what would be lost by removing the damaged end.
+  Removing it is refused for a member of an ensemble: empty its data directory, and it receives everything from its
+  leader.`,
+)
+  .argument("<directory>")
+  .option(
+    "--after <zxid>",
+    "remove everything after this txn; the original files are kept in DIRECTORY/set-aside-after-ZXID. Stop the server first. As after a restore, all sessions end and a new epoch begins",
+  );
 
-  --after ZXID   remove everything after this txn; the original files are kept in DIRECTORY/set-aside-after-ZXID. Stop the server first.
-                 As after a restore, all sessions end and a new epoch begins.
-
-This is refused for a member of an ensemble: empty its data directory, and it receives everything from its leader.
-`;
-
-export async function cut(args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: { after: { type: "string" }, help: { type: "boolean", short: "h" } },
-  });
-  const [where, ...more] = positionals;
-  if (values.help === true || where === undefined || more.length > 0) {
-    (values.help === true ? process.stdout : process.stderr).write(HELP);
-    return values.help === true ? 0 : 2;
-  }
+export async function cut(where: string, options: OptionsOf<typeof cutCommandLine>): Promise<number> {
   const { dirs, file } = historyOf(where);
   if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
   await using open = openDirectory(dirs);
   const { directory } = open;
-  if (values.after === undefined) {
+  if (options.after === undefined) {
     const damage = await findDamage(directory);
     if (damage !== null && (await isBeingWritten(directory, damage))) {
       process.stdout.write(
@@ -56,9 +49,9 @@ export async function cut(args: readonly string[]): Promise<number> {
     process.stdout.write(damage === null ? "Nothing is damaged.\n" : damageText(damage, where));
     return damage === null ? 0 : 1;
   }
-  if (!/^0x[0-9a-f]+$/i.test(values.after))
-    throw new Refusal(`--after is a zxid, such as 0x500000012, not ${values.after}.`);
-  const after = Number(values.after) as Zxid;
+  if (!/^0x[0-9a-f]+$/i.test(options.after))
+    throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
+  const after = Number(options.after) as Zxid;
   if (isMember(where, dirs))
     throw new Refusal(
       `${where} belongs to a member of an ensemble (for a standalone server, give its zoo.cfg). If the others have a leader, ` +

@@ -1,67 +1,53 @@
 /** `zoetrope inspect WHERE`: shows the content of logs and snapshots, and who wrote a node. */
 
-import { parseArgs } from "node:util";
 import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { decodeTxn, type Txn, timeOfEntry } from "../../../common/protocol/txn.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { LogFile, SnapshotFile } from "../../../server/persistence/file-names.ts";
 import { nodesBelow } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
+import { commandLine, type OptionsOf } from "../../command-line.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { aclText, dataText, describeTxn, NodeStory } from "../txn-text.ts";
 import { momentOf, openDirectory, placeOf } from "./places.ts";
 
-const HELP = `Usage: zoetrope inspect [OPTIONS] WHERE
+export const inspectCommandLine = commandLine(
+  "zoetrope inspect",
+  `Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache ZooKeeper. Changes nothing.
 
-Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache ZooKeeper. Changes nothing.
-
-  WHERE        a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)
-
-Without options: the files and the period that each covers. For a single log: its txns; for a single snapshot: its nodes.
-  --txns       every txn: time, zxid, session, the session's request number, what it changed
-  --node PATH  who created, changed and deleted a node, and when
-  --nodes      every node
-  --at MOMENT  with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest
-  --json       one object per line; data in base64
-`;
+  Without options: the files and the period that each covers. For a single log: its txns; for a single snapshot: its
+  nodes.`,
+)
+  .argument("<where>", "a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)")
+  .option("--txns", "every txn: time, zxid, session, the session's request number, what it changed")
+  .option("--node <path>", "who created, changed and deleted a node, and when")
+  .option("--nodes", "every node")
+  .option(
+    "--at <moment>",
+    "with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest",
+  )
+  .option("--json", "one object per line; data in base64");
 
 /** Prints one result, either as data for programs or as text. */
 type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
 
-export async function inspect(args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: {
-      txns: { type: "boolean", default: false },
-      nodes: { type: "boolean", default: false },
-      node: { type: "string" },
-      at: { type: "string" },
-      json: { type: "boolean", default: false },
-      help: { type: "boolean", short: "h" },
-    },
-  });
-  const [where, ...more] = positionals;
-  if (values.help === true || where === undefined || more.length > 0) {
-    (values.help === true ? process.stdout : process.stderr).write(HELP);
-    return values.help === true ? 0 : 2;
-  }
+export async function inspect(where: string, options: OptionsOf<typeof inspectCommandLine>): Promise<number> {
   const print: Print = (row, text) =>
-    process.stdout.write(`${escapeControls(values.json ? JSON.stringify(row) : text)}\n`);
+    process.stdout.write(`${escapeControls(options.json ? JSON.stringify(row) : text)}\n`);
   const { dirs, file } = placeOf(where);
   await using open = openDirectory(dirs);
   const { directory } = open;
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
-  if (values.node !== undefined) return (await tellStory(directory, logs, values.node, print)) ? 0 : 1;
-  if (values.txns || (file !== null && snapshot === undefined)) await tellTxns(directory, logs, print);
+  if (options.node !== undefined) return (await tellStory(directory, logs, options.node, print)) ? 0 : 1;
+  if (options.txns || (file !== null && snapshot === undefined)) await tellTxns(directory, logs, print);
   else if (snapshot !== undefined) tellNodes((await directory.treeIn(snapshot)).database, print);
-  else if (values.nodes) {
-    const at = values.at === undefined ? null : await momentOf(directory, values.at);
+  else if (options.nodes) {
+    const at = options.at === undefined ? null : await momentOf(directory, options.at);
     const { database, zxid, remarks } = await directory.treeAt(at);
     for (const { message } of remarks) process.stderr.write(`${message}\n`);
-    if (!values.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
+    if (!options.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
     tellNodes(database, print);
   } else {
     for (const one of (await directory.snapshots()).reverse()) await aboutSnapshot(directory, one, print);
