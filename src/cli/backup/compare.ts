@@ -1,9 +1,8 @@
 /** Compares the nodes of two trees. */
-import { counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { type Acl, counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../server/tree/database.ts";
-import { isSameAcl, isWithin } from "./nodes.ts";
 
 export interface Difference {
   readonly path: string;
@@ -52,4 +51,18 @@ function isOwnConfiguration(tree: DataTree, path: string): boolean {
 
 function shown(key: string, value: number | bigint): string {
   return key.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
+}
+
+/** Whether the path is `top` or below it. */
+export function isWithin(path: string, top: string): boolean {
+  return path === top || top === "/" || path.startsWith(`${top}/`);
+}
+
+/** Compares ACLs regardless of the order of their entries. */
+export function isSameAcl(one: readonly Acl[], other: readonly Acl[]): boolean {
+  return aclText(one) === aclText(other);
+}
+
+function aclText(acl: readonly Acl[]): string {
+  return JSON.stringify(acl.map(({ perms, scheme, id }) => [scheme, id, perms]).sort());
 }

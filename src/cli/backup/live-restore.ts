@@ -9,11 +9,12 @@ import type { Acl } from "../../../spec/vocabulary.ts";
 import { NoAuth, NoNode } from "../../client/errors.ts";
 import type { CreateOptions, TransactionOp } from "../../client/operations.ts";
 import type { ZooKeeper } from "../../client/zookeeper.ts";
+import { parentOf } from "../../common/protocol/path.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { MAX_TTL_MS } from "../../server/tree/ephemeral-owner.ts";
 import type { Znode } from "../../server/tree/store/znode-records.ts";
-import { childOf, isSameAcl, isWithin, parentOf } from "./nodes.ts";
+import { isSameAcl, isWithin } from "./compare.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Maximum number of concurrent requests. */
@@ -223,3 +224,7 @@ function aclBytes(acl: readonly Acl[]): number {
 }
 
 const NOTHING = Buffer.alloc(0);
+
+function childOf(path: string, name: string): string {
+  return path === "/" ? `/${name}` : `${path}/${name}`;
+}

@@ -8,9 +8,9 @@ import type { Environment } from "../../common/io/environment.ts";
 import { beginHistory } from "../../server/persistence/new-history.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
+import { isWithin } from "./compare.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { done } from "./disk-calls.ts";
-import { isWithin } from "./nodes.ts";
 import { Refusal } from "./refusal.ts";
 
 export interface RestoreOptions {

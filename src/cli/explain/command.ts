@@ -13,8 +13,7 @@ import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
 import { decodeJson } from "../json-files.ts";
-import { leaderlessOf } from "./leaderless.ts";
-import { joinLogs, LogReader } from "./log-reader.ts";
+import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
 
 const command = commandLine(
   "zoetrope explain",

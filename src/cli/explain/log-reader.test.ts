@@ -3,8 +3,7 @@ import { expect, test } from "vitest";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { noteSentence } from "../../common/incidents/notes.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
-import { leaderlessOf } from "./leaderless.ts";
-import { joinLogs, LogReader } from "./log-reader.ts";
+import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
 
 type Ensemble = "apache" | "zoetrope";
 
