@@ -10,6 +10,7 @@ import { create, getData, type RawRequest, setData } from "../../src/testing/sup
 import { mainThreadMs } from "../load/process-usage.ts";
 import { frame } from "../load/requests.ts";
 import { WireSession } from "../load/wire-session.ts";
+import { percentile } from "../measurement.ts";
 
 const BUSY = fileURLToPath(new URL("./busy-process.js", import.meta.url));
 const ROUNDS = 10;
@@ -64,9 +65,9 @@ export async function measureFairness(
   session.drop();
   return KINDS.map(([kind], at) => ({
     kind,
-    aloneMs: p99(alone[at]),
-    besideMs: p99(besides[at]),
-    workMs: p99(work[at]),
+    aloneMs: percentile(alone[at]!, 99),
+    besideMs: percentile(besides[at]!, 99),
+    workMs: percentile(work[at]!, 99),
   }));
 }
 
@@ -79,9 +80,4 @@ function asker(session: WireSession): (request: RawRequest) => Promise<number> {
       session.onReply = () => resolve(performance.now() - sentMs);
       session.send(frame(++xid, type, write));
     });
-}
-
-function p99(waits: readonly number[] = []): number {
-  const sorted = [...waits].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length * 0.99)] ?? Number.NaN;
 }

@@ -13,6 +13,7 @@ import { sleep } from "../../linearizability/cluster/until.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatRow, formatTable } from "../../src/cli/table.ts";
 import { residentBytes } from "../load/process-usage.ts";
+import { percentile } from "../measurement.ts";
 import { COSTS, type Cost, type Place } from "./costs/index.ts";
 import { measureFairness } from "./fairness.ts";
 import { type Testimony, Witness } from "./well-behaved-client.ts";
@@ -172,7 +173,7 @@ function isFair({ workMs, unanswered, lostConnections }: Testimony): boolean {
 /** The 99th percentile and the maximum. */
 function shown({ workMs, waitsMs }: Testimony): string {
   const [work, waits] = [workMs, waitsMs].map((values) => {
-    const p99 = values[Math.floor(values.length * 0.99)] ?? 0;
+    const p99 = percentile(values, 99) || 0;
     return `${p99.toFixed(0)}/${(values.at(-1) ?? 0).toFixed(0)}`;
   });
   return `${work} ms of ${waits}`;

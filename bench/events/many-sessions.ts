@@ -1,10 +1,8 @@
 /** Events with many sessions and many watches. */
 
-import { Histogram } from "../load/histogram.ts";
 import type { WatchOutcome } from "../load/jobs/job.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
-import { percentilesOf } from "../measurement.ts";
 import { isProbed, liveMemory } from "../probe/probe-client.ts";
 import { type Event, type EventContext, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
 
@@ -33,7 +31,7 @@ export const storm: Event = (context) =>
       { kind: "sessions", ports, count: STORM, atOnce: AT_ONCE, holdMs: 0 },
       { opens },
     );
-    const { p50, p99, max } = percentilesOf(Histogram.from(latency));
+    const { p50, p99, max } = latency.percentiles;
     return result(context, [
       figure("sessions opened", STORM / seconds, "/s"),
       figure("until a session stands, p50", p50, "µs"),
@@ -96,7 +94,7 @@ export const watches: Event = (context) =>
 
 function watchResult(context: EventContext, outcome: WatchOutcome, what: string) {
   const { latency, setSeconds, firedSeconds, fired } = outcome;
-  const { p50, p99, max } = percentilesOf(Histogram.from(latency));
+  const { p50, p99, max } = latency.percentiles;
   return result(context, [
     figure("watches set", fired / setSeconds, "/s"),
     figure("watches fired", fired / firedSeconds, "/s"),

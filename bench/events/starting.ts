@@ -6,11 +6,10 @@
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { Histogram } from "../load/histogram.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { WireSession } from "../load/wire-session.ts";
-import { median, percentilesOf } from "../measurement.ts";
+import { median } from "../measurement.ts";
 import { stallsOf } from "../probe/probe-client.ts";
 import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
@@ -111,7 +110,7 @@ async function snapshotWhileServing(
   const outcome = await burst(ensemble, { work, sessions: 50, outstanding: 1, windowMs, ratePerSecond: SNAPSHOT_RATE });
   const stalls = await stallsOf(ensemble);
   const taken = await snapshotsAfter(server, before);
-  const reads = percentilesOf(Histogram.from(outcome.reads));
+  const reads = outcome.reads.percentiles;
   return result(context, [
     figure("snapshots taken", taken, ""),
     ...(stalls === null

@@ -1,6 +1,6 @@
 import { createServer, type Socket } from "node:net";
+import { createHistogram } from "node:perf_hooks";
 import { expect, onTestFinished, test } from "vitest";
-import { Histogram } from "./histogram.ts";
 import { LoadSession, type Tally } from "./load-session.ts";
 import { mixedRing } from "./requests.ts";
 
@@ -51,7 +51,7 @@ function inPieces(socket: Socket, bytes: Buffer, cut: number): void {
 }
 
 function newTally(): Tally {
-  return { reads: new Histogram(), writes: new Histogram(), errors: 0, firstError: 0, open: true };
+  return { reads: createHistogram(), writes: createHistogram(), errors: 0, firstError: 0, open: true };
 }
 
 test.each([1, 7, 19, 20, 21, 100, 1_000_000])(

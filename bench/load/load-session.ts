@@ -3,14 +3,15 @@
  * of each reply. All code here runs for each of millions of requests.
  */
 import { connect, type Socket } from "node:net";
+import type { RecordableHistogram } from "node:perf_hooks";
 import { connect as connectTls } from "node:tls";
-import type { Histogram } from "./histogram.ts";
+import { recordLatency } from "./latencies.ts";
 import { closeFrame, connectFrame, type RequestRing } from "./requests.ts";
 
 /** Measurements of all sessions of a process since the window began. */
 export interface Tally {
-  readonly reads: Histogram;
-  readonly writes: Histogram;
+  readonly reads: RecordableHistogram;
+  readonly writes: RecordableHistogram;
   /** Number of replies with an error code. */
   errors: number;
   firstError: number;
@@ -199,7 +200,7 @@ export class LoadSession {
     if (open) {
       const micros = (nowMs - (this.#sentAt[this.#answered % this.#outstanding] as number)) * MICROS_PER_MS;
       const wrote = this.#ring.writes[(this.#first + this.#answered) % this.#ring.length] === 1;
-      (wrote ? writes : reads).add(micros);
+      recordLatency(wrote ? writes : reads, micros);
     }
     this.#answered++;
   }

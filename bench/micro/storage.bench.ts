@@ -15,6 +15,7 @@ import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
 import { Storage } from "../../src/server/persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageFact } from "../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../src/server/tree/database.ts";
+import { percentile } from "../measurement.ts";
 
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
 const command = commandLine(
@@ -137,12 +138,11 @@ async function benchAppends(outstanding: number, bytes: number, count: number): 
     rig.pump();
   });
   const ms = performance.now() - started;
-  latencies.sort((a, b) => a - b);
-  const at = (share: number): string => (latencies[Math.floor(latencies.length * share)] ?? 0).toFixed(2);
+  const at = (percent: number): string => percentile(latencies, percent).toFixed(2);
   const perSecond = Math.round((count / ms) * 1000);
   tell(
     `${outstanding} outstanding appends of ${bytes} bytes`,
-    `${perSecond} txns/s, ${groups} groups, p50 ${at(0.5)} ms, p99 ${at(0.99)} ms`,
+    `${perSecond} txns/s, ${groups} groups, p50 ${at(50)} ms, p99 ${at(99)} ms`,
   );
   await rig.close();
 }

@@ -1,5 +1,5 @@
 /** The missions of the load generator's process and their results. All of them are sent as JSON. */
-import type { HistogramData } from "../histogram.ts";
+import type { Latencies } from "../latencies.ts";
 import type { Work } from "../load-requests.ts";
 
 export type Mission =
@@ -74,8 +74,10 @@ export interface LoadOutcome {
   readonly operations: number;
   readonly errors: number;
   readonly firstError: number;
-  readonly reads: HistogramData;
-  readonly writes: HistogramData;
+  /** Of reads and writes together. */
+  readonly latency: Latencies;
+  readonly reads: Latencies;
+  readonly writes: Latencies;
   readonly serverCpu: readonly number[];
   readonly serverMemory: readonly number[];
   readonly generatorCpu: number;
@@ -103,7 +105,7 @@ export interface DistinctWatchesMission extends OnPorts {
 
 /** Time in µs from sending the write until each watcher has received its event. */
 export interface WatchOutcome {
-  readonly latency: HistogramData;
+  readonly latency: Latencies;
   readonly setSeconds: number;
   readonly firedSeconds: number;
   readonly fired: number;
@@ -118,7 +120,7 @@ export interface SessionsMission extends OnPorts {
 }
 
 export interface SessionsOutcome {
-  readonly latency: HistogramData;
+  readonly latency: Latencies;
   readonly seconds: number;
 }
 

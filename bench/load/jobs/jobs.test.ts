@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
 import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
-import { Histogram } from "../histogram.ts";
 import type { WorkKind } from "../load-requests.ts";
 import type { Moment, Stage } from "./job.ts";
 import { manySessions } from "./sessions.ts";
@@ -55,7 +54,7 @@ test("a load with a fixed rate sends the requested number of requests and report
 
 test("every watcher of a znode is notified of each write", async () => {
   const outcome = await fanOut({ kind: "fan-out", ports: ensemble.ports, watchers: 40, rounds: 3 }, stage);
-  expect(Histogram.from(outcome.latency).count).toBe(120);
+  expect(outcome.latency.count).toBe(120);
 });
 
 test("the watcher of each znode is notified", async () => {
@@ -68,6 +67,6 @@ test("sessions are opened, kept and closed, and each step is reported", async ()
   moments.length = 0;
   const mission = { kind: "sessions", ports: ensemble.ports, count: 60, atOnce: 20, holdMs: 50 } as const;
   const outcome = await manySessions(mission, stage);
-  expect(Histogram.from(outcome.latency).count).toBe(60);
+  expect(outcome.latency.count).toBe(60);
   expect(moments).toEqual(["opens", "closes"]);
 });

@@ -1,5 +1,6 @@
 /** Many sessions: how fast they can be opened, and what they cost while idle. */
-import { Histogram } from "../histogram.ts";
+import { createHistogram } from "node:perf_hooks";
+import { latenciesOf, recordLatency } from "../latencies.ts";
 import { WireSession, type WireSessionOptions } from "../wire-session.ts";
 import type { SessionsMission, SessionsOutcome, Stage } from "./job.ts";
 import { sleep } from "./steady.ts";
@@ -54,9 +55,9 @@ async function openPatiently(options: WireSessionOptions): Promise<WireSession> 
 
 export async function manySessions(mission: SessionsMission, { moment, fail }: Stage): Promise<SessionsOutcome> {
   const { ports, count, atOnce, holdMs } = mission;
-  const latency = new Histogram();
+  const latency = createHistogram();
   const startedMs = performance.now();
-  const opened = (micros: number) => latency.add(micros);
+  const opened = (micros: number) => recordLatency(latency, micros);
   const sessions = await openSessions({ ports, count, atOnce, timeoutMs: TIMEOUT_MS, opened });
   const seconds = (performance.now() - startedMs) / 1000;
   for (const session of sessions) session.onLost = () => fail(new Error("The server closed an idle connection"));
@@ -64,7 +65,7 @@ export async function manySessions(mission: SessionsMission, { moment, fail }: S
   await sleep(holdMs);
   await moment("closes");
   await closeAll(sessions);
-  return { latency: latency.toJSON(), seconds };
+  return { latency: latenciesOf(latency), seconds };
 }
 
 /** Not all at once, because each close is a write. */

@@ -1,5 +1,6 @@
 /** A constant load: as fast as answers arrive, or at a given rate. */
-import { Histogram } from "../histogram.ts";
+import { createHistogram } from "node:perf_hooks";
+import { latenciesOf } from "../latencies.ts";
 import { isPrivate, preparationOf, ringOf, valuesRing } from "../load-requests.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
@@ -14,7 +15,7 @@ const MOST_UNANSWERED = 100_000;
 const TIMER_MS = 2;
 
 export function newTally(): Tally {
-  return { reads: new Histogram(), writes: new Histogram(), errors: 0, firstError: 0, open: false };
+  return { reads: createHistogram(), writes: createHistogram(), errors: 0, firstError: 0, open: false };
 }
 
 export async function prepare({ ports, work, only }: PrepareMission, { fail }: Stage): Promise<OutcomeOf["prepare"]> {
@@ -66,8 +67,9 @@ export async function load(mission: LoadMission, stage: Stage): Promise<LoadOutc
     operations: reads.count + writes.count,
     errors,
     firstError,
-    reads: reads.toJSON(),
-    writes: writes.toJSON(),
+    latency: latenciesOf(reads, writes),
+    reads: latenciesOf(reads),
+    writes: latenciesOf(writes),
     serverCpu,
     serverMemory,
     generatorCpu: (own.user + own.system) / 1e6,

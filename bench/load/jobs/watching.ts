@@ -1,7 +1,9 @@
 /** Many watches on one znode, and one watch on each of many znodes. */
+
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CreateRequest, GetDataRequest, SetDataRequest } from "../../../src/common/protocol/records.ts";
-import { Histogram } from "../histogram.ts";
+import { latenciesOf, recordLatency } from "../latencies.ts";
 import { frame, OPEN_ACL } from "../requests.ts";
 import type { WireSession } from "../wire-session.ts";
 import type { DistinctWatchesMission, FanOutMission, Stage, WatchOutcome } from "./job.ts";
@@ -20,7 +22,7 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
   const writer = await openWriter(ports, fail);
   await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
   const sessions = await openSessions({ ports, count: watchers, atOnce: 200, timeoutMs: TIMEOUT_MS, opened: () => {} });
-  const latency = new Histogram();
+  const latency = createHistogram();
   let setSeconds = 0;
   let firedSeconds = 0;
   for (let round = 0; round < rounds; round++) {
@@ -29,7 +31,7 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
     await Promise.all(sessions.map((session) => replyTo(session, watch)));
     setSeconds += (performance.now() - setMs) / 1000;
     const sentMs = performance.now();
-    const told = countdown(watchers, () => latency.add((performance.now() - sentMs) * 1000));
+    const told = countdown(watchers, () => recordLatency(latency, (performance.now() - sentMs) * 1000));
     for (const session of sessions) session.onNotification = told.one;
     await writer.all([setFrame(FAN_OUT_PATH)], 1);
     await told.done;
@@ -37,7 +39,7 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
   }
   for (const session of sessions) session.drop();
   writer.session.drop();
-  return { latency: latency.toJSON(), setSeconds, firedSeconds, fired: watchers * rounds };
+  return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watchers * rounds };
 }
 
 export async function distinctWatches(mission: DistinctWatchesMission, { fail }: Stage): Promise<WatchOutcome> {
@@ -57,7 +59,7 @@ export async function distinctWatches(mission: DistinctWatchesMission, { fail }:
     ),
   );
   const setSeconds = (performance.now() - setMs) / 1000;
-  const latency = new Histogram();
+  const latency = createHistogram();
   // Matched by order: writes are answered, and watches fire, in the order in which the writes were sent.
   const told = countdown(watches, () => {});
   for (const { session } of own) session.onNotification = told.one;
@@ -67,7 +69,7 @@ export async function distinctWatches(mission: DistinctWatchesMission, { fail }:
   const firedSeconds = (performance.now() - firedMs) / 1000;
   for (const session of sessions) session.drop();
   writer.session.drop();
-  return { latency: latency.toJSON(), setSeconds, firedSeconds, fired: watches };
+  return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watches };
 }
 
 async function openWriter(ports: readonly number[], fail: (error: Error) => void): Promise<Requests> {
@@ -89,7 +91,7 @@ class Requests {
   /**
    * Resolves when all requests are answered. `tolerant`: ignore errors. `latency`: receives the time of each answer.
    */
-  all(frames: readonly Buffer[], outstanding: number, tolerant = false, latency?: Histogram): Promise<void> {
+  all(frames: readonly Buffer[], outstanding: number, tolerant = false, latency?: RecordableHistogram): Promise<void> {
     return new Promise((resolve) => {
       let sent = 0;
       let answered = 0;
@@ -100,7 +102,7 @@ class Requests {
       };
       this.session.onReply = (_xid, err) => {
         if (err !== 0 && !tolerant) this.#fail(new Error(`A request was answered with error ${err}`));
-        latency?.add((performance.now() - (sentMs[answered] as number)) * 1000);
+        if (latency !== undefined) recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
         answered++;
         if (answered === frames.length) resolve();
         else if (sent < frames.length) next();
