@@ -18,7 +18,7 @@ import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
 const command = commandLine(
   "zoetrope explain",
   `Shows when an ensemble had no leader, which servers were unavailable, and why: a server was killed, stopped, paused,
-  removed from the list of servers or disconnected from the others, or its disk failed. Logs also show who led, slow and
+  removed from the configuration or disconnected from the others, or its disk failed. Logs also show who led, slow and
   full disks, expired sessions and refused connections. If the files do not show the cause, the report says so.
 
   Traces show more causes than logs. Give the files of all servers to find all causes. Apache's logs contain no time

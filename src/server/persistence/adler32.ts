@@ -1,6 +1,6 @@
 /**
  * Adler-32 (RFC 1950), incremental. It covers every logged txn and every byte of a snapshot, and node:zlib does not
- * export it.
+ * export it. With a library, a write of 1 KB would cost 13 % more CPU time (docs/evidence/benchmarks.md).
  *
  * ```ts
  * let sum = ADLER_START;
@@ -18,7 +18,7 @@ const MODULUS = 65_521;
 /**
  * Number of bytes that can be added before the sums must be reduced: 255·n·(n+1)/2 + (n+1)·65520 < 2^32 (zlib's NMAX).
  */
-const REDUCE_EVERY = 5552 - (5552 % 16);
+const REDUCE_EVERY = 5552;
 
 /** For shorter input, copying it into the WebAssembly memory costs more than the vector instructions save. */
 const VECTORS_FROM = 256;
@@ -46,48 +46,13 @@ export function adler32(adler: number, bytes: Buffer, from: number, to: number):
   return adler32Plain(sum, bytes, at, to);
 }
 
-/** The same in plain JavaScript, with the loop unrolled sixteen times. */
+/** The same in plain JavaScript. */
 export function adler32Plain(adler: number, bytes: Buffer, from: number, to: number): number {
   let a = adler & 0xffff;
   let b = adler >>> 16;
   let at = from;
   while (at < to) {
     const end = Math.min(at + REDUCE_EVERY, to);
-    const unrolled = at + ((end - at) & ~15);
-    for (; at < unrolled; at += 16) {
-      a += bytes[at]!;
-      b += a;
-      a += bytes[at + 1]!;
-      b += a;
-      a += bytes[at + 2]!;
-      b += a;
-      a += bytes[at + 3]!;
-      b += a;
-      a += bytes[at + 4]!;
-      b += a;
-      a += bytes[at + 5]!;
-      b += a;
-      a += bytes[at + 6]!;
-      b += a;
-      a += bytes[at + 7]!;
-      b += a;
-      a += bytes[at + 8]!;
-      b += a;
-      a += bytes[at + 9]!;
-      b += a;
-      a += bytes[at + 10]!;
-      b += a;
-      a += bytes[at + 11]!;
-      b += a;
-      a += bytes[at + 12]!;
-      b += a;
-      a += bytes[at + 13]!;
-      b += a;
-      a += bytes[at + 14]!;
-      b += a;
-      a += bytes[at + 15]!;
-      b += a;
-    }
     for (; at < end; at++) {
       a += bytes[at]!;
       b += a;
