@@ -54,7 +54,7 @@ test("the configuration is printed, and invalid changes are refused", async (t) 
 test("if a reconfig is invalid, the shell says where the reason is", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, config: "reconfigEnabled=true\nskipACL=yes" });
   expect(await cli(ensemble, "reconfig", "-add", "server.6=a:1:2")).toBe(
-    "If you may change the list, the leader's log says why this is refused.\nArguments are not valid : null\n1",
+    "If you may change the configuration, the leader's log says why this is refused.\nArguments are not valid : null\n1",
   );
 });
 
