@@ -4,7 +4,10 @@ import { fileURLToPath } from "node:url";
 
 function root(): URL {
   let directory = new URL("./", import.meta.url);
-  while (!existsSync(new URL("bin/build.js", directory))) directory = new URL("../", directory);
+  while (!existsSync(new URL("bin/build.js", directory))) {
+    if (directory.pathname === "/") throw new Error(`${fileURLToPath(import.meta.url)} is not in a checkout.`);
+    directory = new URL("../", directory);
+  }
   return directory;
 }
 
