@@ -7,7 +7,7 @@
  */
 
 import { assert } from "../common/assert.ts";
-import { ChartTrace, type PairGraph } from "../common/charts/chart-trace.ts";
+import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Report, Reporter } from "../common/io/environment.ts";
 import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../common/io/inputs-and-effects.ts";
@@ -98,7 +98,7 @@ export class Server implements OperatedServer {
     const tracer = options.traced === undefined ? null : new Tracer(options.traced);
     this.#tracer = tracer;
     if (tracer !== null) this.trace.sink = (...step) => tracer.step(...step);
-    const stepped: PairGraph = (chart, from, event, to, content) => {
+    const stepped: ChartSteps = (chart, from, event, to, content) => {
       this.counters.chartSteps++;
       if (chart === "peer" && from !== to) {
         this.peerSinceMs = environment.monotonicMs();

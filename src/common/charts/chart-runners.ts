@@ -1,7 +1,7 @@
 /** Runs a server's charts and manages their timers, traces and reports, so that roles need not. */
 import type { AnyStateMachine, InputFrom } from "xstate";
 import { ChartRunner } from "./chart-runner.ts";
-import type { PairGraph } from "./chart-trace.ts";
+import type { ChartSteps } from "./chart-trace.ts";
 
 /** A running chart: `ChartRunner`, or the model checker's version with memoised steps. */
 export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
@@ -33,7 +33,7 @@ export interface ChartRunnersOptions {
   timer(id: string, delayMs: number | null): void;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every step, for the trace. */
-  readonly stepped: PairGraph;
+  readonly stepped: ChartSteps;
 }
 
 export class ChartRunners implements Charts {

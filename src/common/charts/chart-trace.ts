@@ -34,7 +34,7 @@ export type ChartWatcher = (chart: string, state: string, content: ChartContent,
 type Slot = { -readonly [K in keyof TraceLine]: TraceLine[K] };
 
 /** Receives each step of a server's charts: the chart's name, its states before and after, and its content after. */
-export type PairGraph = (chart: string, from: string, event: EventObject, to: string, content: ChartContent) => void;
+export type ChartSteps = (chart: string, from: string, event: EventObject, to: string, content: ChartContent) => void;
 
 export class ChartTrace {
   /** Receives every step from the moment it is set. */

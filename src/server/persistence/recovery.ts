@@ -4,7 +4,7 @@ import type { Cut, RecoveryEffect, RecoveryEvent } from "../../../spec/storage/r
 import { type Epoch, epochOf, formatZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
-import type { PairGraph } from "../../common/charts/chart-trace.ts";
+import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { CommitMark } from "./commit-mark.ts";
@@ -50,7 +50,7 @@ export interface RecoveryOptions {
   ) => void;
   readonly failed: (failure: StorageFailure) => void;
   /** Receives every step of the recovery chart. */
-  readonly stepped?: PairGraph | undefined;
+  readonly stepped?: ChartSteps | undefined;
 }
 
 export class Recovery {

@@ -7,7 +7,7 @@
  */
 import { type Epoch, formatZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
-import type { PairGraph } from "../../common/charts/chart-trace.ts";
+import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
@@ -49,7 +49,7 @@ export interface StorageOptions {
    */
   readonly earliestMs?: () => number;
   readonly config: StorageConfig;
-  readonly stepped?: PairGraph;
+  readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
   /** Receives measurements. */
   readonly counters?: StorageCounters;

@@ -5,7 +5,7 @@
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
-import type { PairGraph } from "../../common/charts/chart-trace.ts";
+import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -53,7 +53,7 @@ export interface EnsembleMemberOptions {
   readonly configurationHistory: ConfigurationHistory | undefined;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every chart step, for the trace. */
-  readonly stepped: PairGraph;
+  readonly stepped: ChartSteps;
   readonly tracer: Tracer | null;
   readonly messages: MessageLog;
 }
