@@ -1,5 +1,5 @@
 /** The scenarios of the bench as data. */
-import type { Work, WorkKind } from "./load/load-requests.ts";
+import type { Work, WorkKind } from "./load/requests.ts";
 
 /** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to. */
 export const SETS = ["standard", "wide", "goals"] as const;

@@ -1,7 +1,7 @@
 /** The busy client of fairness.ts: `node busy-process.js PORT reads|writes`. Works while its parent says so. */
 import { constants, setPriority } from "node:os";
 import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
-import { CostlyClient } from "./costly-client.ts";
+import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 
 const OUTSTANDING = 10_000;
 /** Sent together when as many have been answered. */
@@ -9,8 +9,8 @@ const BATCH = 1000;
 const [port, kind] = process.argv.slice(2);
 const request = kind === "writes" ? setData("/busy", "x") : getData("/busy");
 setPriority(constants.priority.PRIORITY_NORMAL);
-const client = await CostlyClient.open(Number(port));
-await client.ask([create("/busy")]);
+const client = await TcpClient.open({ port: Number(port) });
+await client.call([create("/busy")]);
 let works = false;
 process.on("message", (message) => {
   const worked = works;
@@ -22,7 +22,7 @@ process.send?.("ready");
 
 async function work(): Promise<void> {
   client.repeat(OUTSTANDING - BATCH, request);
-  while (works && !client.ended) {
+  while (works && !client.closed) {
     client.repeat(BATCH, request);
     await client.answered(OUTSTANDING - BATCH);
   }

@@ -7,9 +7,8 @@ import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
 import { sleep } from "../../linearizability/cluster/until.ts";
 import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
+import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
-import { frame } from "../load/requests.ts";
-import { WireSession } from "../load/wire-session.ts";
 import { percentile } from "../measurement.ts";
 
 const BUSY = fileURLToPath(new URL("./busy-process.js", import.meta.url));
@@ -39,9 +38,8 @@ export async function measureFairness(
   busy: string,
   busyPort = port,
 ): Promise<readonly Fairness[]> {
-  const session = await WireSession.open({ port, timeoutMs: 10_000 });
-  const ask = asker(session);
-  await ask(create(PATH));
+  const session = await TcpClient.open({ port });
+  await session.call([create(PATH)]);
   const child = execaNode(BUSY, [String(busyPort), busy], { ipc: true, stdio: "inherit", reject: false });
   await child.getOneMessage();
   const alone = KINDS.map((): number[] => []);
@@ -55,7 +53,9 @@ export async function measureFairness(
     while (performance.now() < endMs) {
       for (const [at, [, request]] of KINDS.entries()) {
         const workedMs = mainThreadMs(pid);
-        (beside ? besides : alone)[at]?.push(await ask(request));
+        const sentMs = performance.now();
+        await session.call([request]);
+        (beside ? besides : alone)[at]?.push(performance.now() - sentMs);
         if (beside) work[at]?.push(mainThreadMs(pid) - workedMs);
       }
     }
@@ -69,15 +69,4 @@ export async function measureFairness(
     besideMs: percentile(besides[at]!, 99),
     workMs: percentile(work[at]!, 99),
   }));
-}
-
-/** Sends one request at a time; the result is the time until its answer in ms. */
-function asker(session: WireSession): (request: RawRequest) => Promise<number> {
-  let xid = 0;
-  return ([type, write]) =>
-    new Promise((resolve) => {
-      const sentMs = performance.now();
-      session.onReply = () => resolve(performance.now() - sentMs);
-      session.send(frame(++xid, type, write));
-    });
 }

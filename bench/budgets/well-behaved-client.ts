@@ -2,10 +2,9 @@
  * A well-behaved client: a read and a write every 50 ms, and sessions that only send pings. Measures delays and lost
  * sessions.
  */
-import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
+import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
+import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
-import { frame } from "../load/requests.ts";
-import { WireSession } from "../load/wire-session.ts";
 
 const EVERY_MS = 50;
 const PING_EVERY_MS = 1300;
@@ -27,7 +26,7 @@ export interface Testimony {
 }
 
 export class Witness {
-  readonly #sessions: WireSession[] = [];
+  readonly #sessions: TcpClient[] = [];
   readonly #sent = new Map<number, { readonly atMs: number; readonly workMs: number }>();
   readonly #pid: number;
   readonly #timers: NodeJS.Timeout[] = [];
@@ -44,15 +43,15 @@ export class Witness {
   static async start(ports: readonly number[], pid: number): Promise<Witness> {
     const witness = new Witness(pid);
     for (let i = 0; i <= PINGING_SESSIONS; i++) {
-      const session = await WireSession.open({
+      const session = await TcpClient.open({
         port: ports[i % ports.length] as number,
-        timeoutMs: SESSION_TIMEOUT_MS,
+        timeOut: SESSION_TIMEOUT_MS,
       });
       session.onLost = () => void witness.#lost++;
       witness.#sessions.push(session);
     }
-    const [asking] = witness.#sessions as [WireSession];
-    asking.onReply = (xid) => witness.#answered(xid);
+    const [asking] = witness.#sessions as [TcpClient];
+    asking.onReply = ({ xid }) => witness.#answered(xid);
     witness.#ask(asking, create(PATH));
     witness.#timers.push(
       setInterval(() => {
@@ -81,10 +80,10 @@ export class Witness {
     for (const session of this.#sessions) session.drop();
   }
 
-  #ask(session: WireSession, [type, write]: ReturnType<typeof getData>): void {
+  #ask(session: TcpClient, request: RawRequest): void {
     this.#xid++;
     this.#sent.set(this.#xid, { atMs: performance.now(), workMs: mainThreadMs(this.#pid) });
-    session.send(frame(this.#xid, type, write));
+    session.pipeline([request], this.#xid);
   }
 
   #answered(xid: number): void {

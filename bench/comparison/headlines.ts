@@ -1,5 +1,5 @@
 /** The kinds of requests whose cost is compared between revisions. */
-import type { Work } from "../load/load-requests.ts";
+import type { Work } from "../load/requests.ts";
 
 export interface Headline {
   readonly name: string;

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
-import type { Work } from "../load/load-requests.ts";
+import type { Work } from "../load/requests.ts";
 import { runLoad } from "../load/run-load.ts";
 import { watchStalls } from "../probe/probe-client.ts";
 import type { EventMeasurement, Figure, Unit } from "../results.ts";

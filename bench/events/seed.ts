@@ -12,7 +12,8 @@ import { snapshotName } from "../../src/server/persistence/file-names.ts";
 import { snapshotHeader, snapshotTrailer } from "../../src/server/persistence/snapshot/snapshot-format.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
-import { dataOf, nodePath, OPEN_ACL, ROOT } from "../load/requests.ts";
+import { OPEN } from "../../src/testing/support/raw-requests.ts";
+import { dataOf, nodePath, ROOT } from "../load/requests.ts";
 
 const NODES_PER_SLICE = 5000;
 
@@ -25,7 +26,7 @@ for (let index = 0; index <= Number(count); index++) {
     type: OpCode.create,
     path: paths(index),
     data,
-    acl: OPEN_ACL,
+    acl: OPEN,
     ephemeral: false,
     parentCVersion: index === 0 ? 1 : index,
   } as const;

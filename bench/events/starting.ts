@@ -6,10 +6,10 @@
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
+import { median } from "../measurement.ts";
+import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
-import { WireSession } from "../load/wire-session.ts";
-import { median } from "../measurement.ts";
 import { stallsOf } from "../probe/probe-client.ts";
 import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
@@ -45,9 +45,9 @@ async function restartMs(ensemble: Ensemble): Promise<number> {
   await server.kill();
   const startedMs = performance.now();
   server.start();
-  const options = { port: server.clientPort, timeoutMs: 10_000, patienceMs: 2000 };
+  const options = { port: server.clientPort, patienceMs: 2000 };
   // `pid` throws if the server has ended.
-  const open = () => server.pid > 0 && WireSession.open(options).catch(() => null);
+  const open = () => server.pid > 0 && TcpClient.open(options).catch(() => null);
   const session = await until("a session", open, { timeoutMs: START_TIMEOUT_MS, everyMs: 2 });
   void session.close();
   return performance.now() - startedMs;

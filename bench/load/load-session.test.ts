@@ -2,10 +2,10 @@ import { createServer, type Socket } from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { expect, onTestFinished, test } from "vitest";
 import { LoadSession, type Tally } from "./load-session.ts";
-import { mixedRing } from "./requests.ts";
+import { ringOf } from "./requests.ts";
 
 const CONNECT_RESPONSE_BYTES = 37;
-const mix = { readPercent: 50, valueBytes: 10, nodes: 10 };
+const ring = ringOf({ kind: "mix", readPercent: 50, valueBytes: 10, nodes: 10 }, 0);
 
 /** A server that answers every request with `replyBytes` of record, in pieces of `cut` bytes. */
 async function responder(cut: number, answer: (xid: number) => { xid: number; err: number; bytes: number }) {
@@ -58,7 +58,6 @@ test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
   "every reply is counted once if it arrives in pieces of %i bytes",
   async (cut) => {
     const port = await responder(cut, (xid) => ({ xid, err: 0, bytes: xid % 3 === 0 ? 0 : 33 }));
-    const ring = mixedRing(mix, 1);
     const tally = newTally();
     const session = await LoadSession.open({ port, ring, first: ring.length - 3, outstanding: 5, tally });
     session.start(100);
@@ -73,7 +72,7 @@ test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
 test("errors are counted, and a reply out of order ends the run", async () => {
   const port = await responder(100, (xid) => ({ xid: xid === 9 ? 3 : xid, err: xid === 2 ? -101 : 0, bytes: 4 }));
   const tally = newTally();
-  const session = await LoadSession.open({ port, ring: mixedRing(mix, 1), first: 0, outstanding: 2, tally });
+  const session = await LoadSession.open({ port, ring, first: 0, outstanding: 2, tally });
   const failure = new Promise<Error>((resolve) => session.onFailure(resolve));
   session.start();
   expect((await failure).message).toBe("The reply to request 3 where that to 9 is next");
@@ -85,7 +84,7 @@ test("errors are counted, and a reply out of order ends the run", async () => {
 test("`stop` waits for pending requests and sends no more", async () => {
   const port = await responder(50, (xid) => ({ xid, err: 0, bytes: 100 }));
   const tally = newTally();
-  const session = await LoadSession.open({ port, ring: mixedRing(mix, 1), first: 0, outstanding: 10, tally });
+  const session = await LoadSession.open({ port, ring, first: 0, outstanding: 10, tally });
   session.start();
   await session.stop();
   const { count } = tally.reads;

@@ -6,7 +6,9 @@ import { connect, type Socket } from "node:net";
 import type { RecordableHistogram } from "node:perf_hooks";
 import { connect as connectTls } from "node:tls";
 import { recordLatency } from "./latencies.ts";
-import { closeFrame, connectFrame, type RequestRing } from "./requests.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
+import type { RequestRing } from "./requests.ts";
 
 /** Measurements of all sessions of a process since the window began. */
 export interface Tally {
@@ -121,7 +123,7 @@ export class LoadSession {
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#socket.once("close", () => resolve()));
     this.#failed = () => {};
-    this.#socket.end(closeFrame(this.#ring.length));
+    this.#socket.end(request(this.#ring.length, OpCode.closeSession));
     await closed;
   }
 
@@ -131,7 +133,7 @@ export class LoadSession {
       this.#idle = resolve;
       this.#socket.on("error", (error) => this.#failed(error));
       this.#socket.on("close", () => this.#failed(new Error("The server closed the connection")));
-      this.#socket.write(connectFrame(SESSION_TIMEOUT_MS));
+      this.#socket.write(connectFrame({ timeOut: SESSION_TIMEOUT_MS }));
     });
   }
 

@@ -1,17 +1,21 @@
 /**
- * Requests encoded before the load starts: sessions send parts of a ring of frames, so that sending costs the load
- * generator very little.
+ * The requests of the sessions under load, and the znodes that they need. They are encoded before the load starts:
+ * sessions send parts of a ring of frames, so that sending costs the load generator very little.
  */
 
-import { type SessionId, ZERO_ZXID } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { ConnectRequest, CreateRequest, GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
 import { Random } from "../../src/testing/random.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
 
 export const ROOT = "/bench";
-export const OPEN_ACL = [{ perms: 31, scheme: "world", id: "anyone" }];
-const PASSWORD_BYTES = 16;
+export const CHILDREN = 10_000;
+const PARENT_OF_MANY = "/bench-children";
+const PARENT_OF_EPHEMERALS = "/bench-ephemerals";
+const PARENT_OF_SEQUENCE = "/bench-sequence";
+const EPHEMERAL = 1;
+const PERSISTENT_SEQUENTIAL = 2;
+const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChildren];
 
 /** Number of requests in a ring. Rings of small requests are longer, so that reads cover many znodes. */
 const READS_IN_RING = 4096;
@@ -28,12 +32,25 @@ export interface Mix {
   readonly nodes: number;
 }
 
+/**
+ * - mix: getData and setData.
+ * - children: getChildren of a node with 10,000 children. list: of the parent of all other nodes.
+ * - ephemerals: alternating create and delete. sequential: only create.
+ * - multi: a check and two setData in one request.
+ * - sync-read: alternating sync and getData.
+ */
+export type WorkKind = "mix" | "exists" | "children" | "list" | "ephemerals" | "sequential" | "multi" | "sync-read";
+
+export interface Work extends Mix {
+  readonly kind: WorkKind;
+}
+
 /** Consecutive frames; frame i extends from `offsets[i]` to `offsets[i + 1]` and has xid i. */
 export interface RequestRing {
   readonly bytes: Buffer;
   readonly offsets: Uint32Array;
   readonly length: number;
-  /** 1 for each frame that is a write. */
+  /** 1 for each frame that is a write or a sync. */
   readonly writes: Uint8Array;
 }
 
@@ -41,90 +58,93 @@ export function nodePath(index: number): string {
   return `${ROOT}/${String(index).padStart(6, "0")}`;
 }
 
-/** Reads and writes in a pseudo-random order that depends only on the seed. */
-export function mixedRing({ readPercent, valueBytes, nodes }: Mix, seed: number): RequestRing {
-  const random = new Random(seed);
-  const value = dataOf(valueBytes);
-  const length = readPercent === 100 ? Math.max(READS_IN_RING, Math.ceil(nodes / 4)) : writesInRing(valueBytes);
-  return ring(length, (writer, xid) => {
-    const path = nodePath(random.below(nodes));
-    // Evenly distributed, so that short runs have the right percentage too.
-    const reads = Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
-    writer.int(reads ? OpCode.getData : OpCode.setData);
-    if (reads) GetDataRequest.write(writer, { path, watch: false });
-    else SetDataRequest.write(writer, { path, data: value, version: -1 });
-    return !reads;
-  });
+/** Whether each session has its own ring, because it uses its own znodes. */
+export function isPrivate(kind: WorkKind): boolean {
+  return kind === "ephemerals";
+}
+
+/** The requests of a session, in a pseudo-random order that depends only on its number. */
+export function ringOf({ kind, readPercent, valueBytes, nodes }: Work, session: number): RequestRing {
+  const random = new Random(session + 1);
+  const data = dataOf(valueBytes);
+  const anyPath = () => nodePath(random.below(nodes));
+  switch (kind) {
+    case "mix": {
+      const length = readPercent === 100 ? Math.max(READS_IN_RING, Math.ceil(nodes / 4)) : writesInRing(valueBytes);
+      // Evenly distributed, so that short runs have the right percentage too.
+      const reads = (xid: number) =>
+        Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
+      return ring(length, (xid) => (reads(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data)));
+    }
+    case "exists":
+      return ring(READS_IN_RING, () => op.exists(anyPath()));
+    case "children":
+      return ring(LEAST_IN_RING, () => op.getChildren(PARENT_OF_MANY));
+    case "list":
+      return ring(LEAST_IN_RING, () => op.getChildren(ROOT));
+    case "ephemerals":
+      return ring(2 * LEAST_IN_RING, (xid) => {
+        const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 1}`;
+        return xid % 2 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path);
+      });
+    case "sequential":
+      return ring(writesInRing(valueBytes), () =>
+        op.create(`${PARENT_OF_SEQUENCE}/n-`, { data, flags: PERSISTENT_SEQUENTIAL }),
+      );
+    case "multi":
+      return ring(writesInRing(2 * valueBytes), () =>
+        op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
+      );
+    case "sync-read":
+      return ring(READS_IN_RING, (xid) => (xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath())));
+  }
+}
+
+/** Requests that create the znodes. Existing ones are answered with NODEEXISTS, and still get their value. */
+export function preparationOf(work: Work): RequestRing[] {
+  const rings = [preparingRing(work), valuesRing(work)];
+  if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
+  if (work.kind === "ephemerals") rings.push(parentRing(PARENT_OF_EPHEMERALS));
+  if (work.kind === "sequential") rings.push(parentRing(PARENT_OF_SEQUENCE));
+  return rings;
 }
 
 /** Creates `ROOT` and its children. */
 export function preparingRing({ valueBytes, nodes }: Mix): RequestRing {
-  const value = dataOf(valueBytes);
-  return ring(nodes + 1, (writer, xid) => {
-    const path = xid === 0 ? ROOT : nodePath(xid - 1);
-    writer.int(OpCode.create);
-    CreateRequest.write(writer, { path, data: value, acl: OPEN_ACL, flags: 0 });
-    return true;
-  });
+  const data = dataOf(valueBytes);
+  return ring(nodes + 1, (xid) => op.create(xid === 0 ? ROOT : nodePath(xid - 1), { data }));
+}
+
+/** One write of each znode. */
+export function valuesRing({ valueBytes, nodes }: Mix): RequestRing {
+  const data = dataOf(valueBytes);
+  return ring(nodes, (xid) => op.setData(nodePath(xid), data));
+}
+
+function parentRing(path: string, children = 0): RequestRing {
+  return ring(children + 1, (xid) => op.create(xid === 0 ? path : `${path}/child-${xid}`, { data: null }));
 }
 
 /** Number of requests with a value in a ring. */
-export function writesInRing(valueBytes: number): number {
+function writesInRing(valueBytes: number): number {
   return Math.max(LEAST_IN_RING, Math.min(MIXED_IN_RING, Math.floor(BYTES_IN_RING / valueBytes)));
 }
 
-/** The credentials with which a client continues its session. */
-export interface SessionTicket {
-  readonly sessionId: SessionId;
-  readonly passwd: Buffer;
-}
-
-const NO_SESSION: SessionTicket = { sessionId: 0n as SessionId, passwd: Buffer.alloc(PASSWORD_BYTES) };
-
-export function connectFrame(timeoutMs: number, { sessionId, passwd } = NO_SESSION): Buffer {
-  const writer = new JuteWriter();
-  writer.int(0);
-  ConnectRequest.write(writer, {
-    protocolVersion: 0,
-    lastZxidSeen: ZERO_ZXID,
-    timeOut: timeoutMs,
-    sessionId,
-    passwd,
-    readOnly: false,
-  });
-  writer.patchInt(0, writer.offset - 4);
-  return writer.take();
-}
-
-export function closeFrame(xid: number): Buffer {
-  const writer = new JuteWriter();
-  for (const int of [8, xid, OpCode.closeSession]) writer.int(int);
-  return writer.take();
-}
-
-/** `body` writes the request's type and record, and returns whether it is a write. */
-export function ring(length: number, body: (writer: JuteWriter, xid: number) => boolean): RequestRing {
+/** All frames share one writer, because a ring may have a million. */
+function ring(length: number, requestOf: (xid: number) => op.RawRequest): RequestRing {
   const writer = new JuteWriter();
   const offsets = new Uint32Array(length + 1);
   const writes = new Uint8Array(length);
   for (let xid = 0; xid < length; xid++) {
     const at = writer.offset;
-    writer.int(0);
-    writer.int(xid);
-    if (body(writer, xid)) writes[xid] = 1;
+    const [type, write] = requestOf(xid);
+    for (const int of [0, xid, type]) writer.int(int);
+    write(writer);
     writer.patchInt(at, writer.offset - at - 4);
     offsets[xid + 1] = writer.offset;
+    if (!READS.includes(type)) writes[xid] = 1;
   }
   return { bytes: writer.take(), offsets, length, writes };
-}
-
-/** A single request as a frame. */
-export function frame(xid: number, type: number, write: (writer: JuteWriter) => void): Buffer {
-  const writer = new JuteWriter();
-  for (const int of [0, xid, type]) writer.int(int);
-  write(writer);
-  writer.patchInt(0, writer.offset - 4);
-  return writer.take();
 }
 
 /** Data without runs of zeros, so that nothing on the way can compress or skip them. */

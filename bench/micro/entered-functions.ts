@@ -15,10 +15,10 @@ import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { zooCfg } from "../../linearizability/cluster/zoo-cfg.ts";
 import { argumentsOf, commandLine } from "../../src/cli/command-line.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
-import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { GetDataRequest, SetDataRequest } from "../../src/common/protocol/records.ts";
 import { startServer } from "../../src/host/start-server.ts";
-import { connectFrame, dataOf, frame } from "../load/requests.ts";
+import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
+import { getData, setData } from "../../src/testing/support/raw-requests.ts";
+import { dataOf } from "../load/requests.ts";
 
 const command = commandLine(
   "node build/bench/micro/entered-functions.js",
@@ -41,9 +41,9 @@ async function exchange(socket: Socket, bytes: Buffer): Promise<void> {
 }
 
 /** File, offset in the file and name of each function that this request enters. */
-async function functionsOf(request: Buffer): Promise<string[]> {
+async function functionsOf(bytes: Buffer): Promise<string[]> {
   await session.post("Profiler.takePreciseCoverage");
-  await exchange(socket, request);
+  await exchange(socket, bytes);
   const { result } = await session.post("Profiler.takePreciseCoverage");
   return result.flatMap(({ url, functions }) => {
     const file = /\/build\/((src|spec)\/.*)\.js$/.exec(url)?.[1];
@@ -66,21 +66,19 @@ const creator = connectClient(`127.0.0.1:${port}`);
 while (!(await creator.exists(PARENT).catch(() => null))) await creator.create(PARENT).catch(() => sleep(IDLE_MS));
 await creator.create(PATH, data);
 await creator.close();
+// A bare socket, because the functions of a client in this process would be counted too.
 const socket = connect(port, "127.0.0.1").setNoDelay();
-await exchange(socket, connectFrame(600_000));
-const requests = {
-  setData: frame(1, OpCode.setData, (writer) => SetDataRequest.write(writer, { path: PATH, data, version: -1 })),
-  getData: frame(1, OpCode.getData, (writer) => GetDataRequest.write(writer, { path: PATH, watch: false })),
-};
+await exchange(socket, connectFrame({ timeOut: 600_000 }));
+const requests = { setData: request(1, ...setData(PATH, data)), getData: request(1, ...getData(PATH)) };
 const session = new Session();
 session.connect();
 await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
-for (const [name, request] of Object.entries(requests)) {
-  for (let i = 0; i < EARLIER_REQUESTS; i++) await exchange(socket, request);
-  let entered = await functionsOf(request);
+for (const [name, bytes] of Object.entries(requests)) {
+  for (let i = 0; i < EARLIER_REQUESTS; i++) await exchange(socket, bytes);
+  let entered = await functionsOf(bytes);
   for (let i = 1; i < COUNTED_REQUESTS; i++) {
-    const again = await functionsOf(request);
+    const again = await functionsOf(bytes);
     entered = entered.filter((one) => again.includes(one));
   }
   const files = new Set(entered.map((one) => one.split(" ")[0]));

@@ -10,7 +10,8 @@ import { GetDataRequest, SetDataRequest } from "../../src/common/protocol/record
 import { decodeTxn, encodeTxn, makeTxn } from "../../src/common/protocol/txn.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import { Database } from "../../src/server/tree/database.ts";
-import { dataOf, nodePath, OPEN_ACL, ROOT } from "../load/requests.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+import { dataOf, nodePath, ROOT } from "../load/requests.ts";
 
 const command = commandLine(
   "node build/bench/micro/parts.bench.js",
@@ -41,16 +42,10 @@ function print(name: string, ns: number): void {
   process.stdout.write(`${formatRow([name, time], [51])}\n`);
 }
 
-function bytesOf(write: (writer: JuteWriter) => void): Buffer {
-  const writer = new JuteWriter();
-  write(writer);
-  return writer.take();
-}
-
 // ---- codec
 
-const getData = bytesOf((writer) => GetDataRequest.write(writer, { path: nodePath(7), watch: false }));
-const setData = bytesOf((writer) => SetDataRequest.write(writer, { path: nodePath(7), data: value, version: -1 }));
+const getData = op.bytesOf(op.getData(nodePath(7))[1]);
+const setData = op.bytesOf(op.setData(nodePath(7), value)[1]);
 measure("codec: read a getData request", 1_000_000, () => void GetDataRequest.read(new JuteReader(getData)));
 measure("codec: read a setData request of 1 KB", 1_000_000, () => void SetDataRequest.read(new JuteReader(setData)));
 
@@ -64,7 +59,7 @@ measure("codec: encode a setData txn of 1 KB", 500_000, () => {
   writer.truncate(0);
   encodeTxn(writer, txn);
 });
-const entry = bytesOf((w) => encodeTxn(w, txn));
+const entry = op.bytesOf((w) => encodeTxn(w, txn));
 measure("codec: decode a setData txn of 1 KB", 500_000, () => void decodeTxn(entry));
 
 // ---- tree: the cost of a znode must not grow with their number
@@ -78,7 +73,7 @@ for (const nodes of [1000, 1_000_000]) {
       type: OpCode.create,
       path,
       data: null,
-      acl: OPEN_ACL,
+      acl: op.OPEN,
       ephemeral: false,
       parentCVersion: -1,
     } as const;

@@ -2,7 +2,8 @@
 
 import { argumentsOf, commandLine, positive } from "../../src/cli/command-line.ts";
 import { formatRow } from "../../src/cli/table.ts";
-import { connectFrame, mixedRing, preparingRing, type RequestRing } from "../load/requests.ts";
+import { connectFrame } from "../../src/testing/support/raw-client.ts";
+import { preparingRing, type RequestRing, ringOf } from "../load/requests.ts";
 import { InProcessEnsemble } from "./in-process-ensemble.ts";
 
 const SESSIONS = 50;
@@ -25,7 +26,7 @@ class Client {
 
   constructor(world: InProcessEnsemble, server: number) {
     this.#send = world.connect(server, (bytes) => this.#receive(bytes));
-    this.#send(connectFrame(30_000));
+    this.#send(connectFrame({ timeOut: 30_000 }));
     world.run();
     this.replies = 0;
   }
@@ -50,7 +51,7 @@ function measure(name: string, servers: number, readPercent: number, mix = SMALL
     world.run();
   }
   const clients = Array.from({ length: SESSIONS }, (_, i) => new Client(world, i % servers));
-  const ring = mixedRing({ ...mix, readPercent }, 1);
+  const ring = ringOf({ kind: "mix", ...mix, readPercent }, 0);
   // Each client reads different nodes, so that they do not profit from each other's cache contents.
   const apart = Math.floor((ring.length - OUTSTANDING) / SESSIONS);
   const round = (from: number): void => {

@@ -16,8 +16,8 @@ import { Storage } from "../../src/server/persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageFact } from "../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { percentile } from "../measurement.ts";
+import { OPEN } from "../../src/testing/support/raw-requests.ts";
 
-const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
 const command = commandLine(
   "node build/bench/micro/storage.bench.js",
   "Storage on a real disk: checksum, group commit, snapshot and recovery of a large tree, replay of a long log.",

@@ -1,7 +1,8 @@
 /**
  * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that claim to be members.
  */
-import { invalidMessage, say } from "../../src/testing/support/invalid-messages.ts";
+import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
+import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { PEER_PORTS } from "../cluster/network/network.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
 import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
@@ -59,10 +60,10 @@ const unknownPeers: Nemesis = {
   kind: "network",
   strike: async (field, holdMs) => {
     const { cluster, random } = field;
-    const one = (): Promise<void> => {
+    const one = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
       const { ports } = random.pick(cluster.servers);
-      return say(ports[port], invalidMessage(port, cluster.ids, random));
+      await exchange(ports[port], [invalidMessage(port, cluster.ids, random)], 300);
     };
     await field.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
       inject: () => {},

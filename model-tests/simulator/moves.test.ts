@@ -1,45 +1,42 @@
 /** Once a session has been answered on a newer connection, nothing from an older one takes effect (decision 9). */
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
+import type { SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
-import { ConnectRequest, ConnectResponse } from "../../src/common/protocol/records.ts";
+import { ConnectResponse } from "../../src/common/protocol/records.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
 import { SessionOpening } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { connectRequest, frame, request } from "../../src/testing/support/raw-client.ts";
+import { connectFrame, RawClient, replyIn, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { framesOf } from "../models/sessions/server-core.ts";
 import { World } from "./world.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
-const greeting = (sessionId: bigint, lastZxidSeen = 0): Buffer =>
-  frame((w) =>
-    ConnectRequest.write(w, connectRequest({ sessionId, lastZxidSeen: lastZxidSeen as Zxid, timeOut: 40_000 })),
-  );
+const greeting = (sessionId: bigint, lastZxidSeen = 0) => connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });
 
 /** A connection that its client never closes, as if the FIN were lost. */
 async function dial(world: World, { name }: SimServer) {
-  const chunks: Buffer[] = [];
+  const client = new RawClient((bytes) => stream.write(bytes));
   const stream = world.network.connect(`${name}:2181`, {
     host: "client",
     connected: () => {},
-    data: (chunk) => void chunks.push(chunk),
+    data: (chunk) => void client.received.push(chunk),
     closed: () => {},
   });
   await world.run(10);
   /** Returns the frames that arrive soon afterwards. */
-  return async (...frames: Buffer[]): Promise<JuteReader[]> => {
-    stream.write(Buffer.concat(frames));
+  return async (...frames: Buffer[]): Promise<Buffer[]> => {
+    client.send(Buffer.concat(frames));
     await world.run(40);
-    return framesOf(Buffer.concat(chunks.splice(0))).map((hex) => new JuteReader(Buffer.from(hex.slice(8), "hex")));
+    return client.frames();
   };
 }
 
-const headerOf = (reply: JuteReader | undefined) => ({ xid: reply?.int(), zxid: reply?.long(), err: reply?.int() });
+const headerOf = (reply: Buffer | undefined) => replyIn(reply!);
+const sessionIn = ([response]: Buffer[]) => ConnectResponse.read(new JuteReader(response!)).sessionId;
 
 async function ensemble(seed: number, settings = ""): Promise<World> {
   const config = `preAllocSize=64\nobserverMasterPort=2191\n${settings}`;
@@ -78,7 +75,7 @@ async function moveAway(from: string, late: keyof typeof LATE, meanwhile: keyof 
   const frozen = world.servers.find(({ server }) => server?.view.mode() === from)!;
   const master = world.server(frozen.server!.member.learnsFrom!);
   let old = await dial(world, frozen);
-  const { sessionId } = ConnectResponse.read((await old(greeting(0n)))[0]!);
+  const sessionId = sessionIn(await old(greeting(0n)));
   frozen.pause();
   if (late === "a write behind a ConnectRequest") old = await dial(world, frozen);
   await old(...LATE[late](sessionId));
@@ -113,7 +110,7 @@ test.for(["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [
 test("a write behind a ConnectRequest that is older than the last move is refused, and succeeds on the next connection", async () => {
   const world = await ensemble(1);
   const at = async (id: number, ...frames: Buffer[]) => (await dial(world, world.server(id)))(...frames);
-  const { sessionId } = ConnectResponse.read((await at(1, greeting(0n)))[0]!);
+  const sessionId = sessionIn(await at(1, greeting(0n)));
   await at(2, greeting(sessionId));
   const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
   expect(err).toBe(ErrorCode.CONNECTIONLOSS);
@@ -150,7 +147,7 @@ test("a local session ends if its observer's last master may still have its writ
   const master = world.server(observer.server!.member.learnsFrom!);
   const connect = async (id: bigint) => {
     const send = await dial(world, observer);
-    return { send, id: ConnectResponse.read((await send(greeting(id)))[0]!).sessionId };
+    return { send, id: sessionIn(await send(greeting(id))) };
   };
   const [writer, idle] = [await connect(0n), await connect(0n)];
   master.pause();
@@ -174,7 +171,7 @@ test.for([true, false])("a follower keeps its clients only if the last leader re
 test("a client that returns is not answered before a quorum has its move", async () => {
   const world = await ensemble(1);
   const leader = world.leader()!;
-  const { sessionId } = ConnectResponse.read((await (await dial(world, world.server(1)))(greeting(0n)))[0]!);
+  const sessionId = sessionIn(await (await dial(world, world.server(1)))(greeting(0n)));
   const others = world.servers.filter((server) => server !== leader);
   for (const server of others) server.pause();
   const client = await dial(world, leader);

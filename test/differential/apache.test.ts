@@ -4,32 +4,29 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { apacheVersion, unless } from "../../linearizability/cluster/installed.ts";
+import { frame } from "../../src/client/connection/request.ts";
 import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
-import { frame } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 import { onlyPerms, STAGE, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
-import { Dialogue } from "./dialogue.ts";
+import { Dialogue, type Sides, startSides } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";
-import { type Peer, Sides } from "./peers.ts";
 
 /** The expected bytes are those of this version; later ones differ in places (docs/deviations.md). */
 const installed = apacheVersion?.startsWith("3.8.") ?? false;
 
 describe.skipIf(!installed)(`the same bytes sent to both servers${unless(installed, "Apache ZooKeeper 3.8")}`, () => {
   let sides: Sides;
-  let peers: readonly Peer[] = [];
 
   beforeAll(async () => {
-    sides = await Sides.start();
-    peers = sides.peers;
+    sides = await startSides();
   }, 90_000);
 
-  afterAll(() => sides?.end());
+  afterAll(() => sides?.apache[Symbol.asyncDispose]());
 
   test("a new server's tree", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     for (const path of ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config", ""]) {
       await client.ask(op.exists(path));
       await client.ask(op.getData(path));
@@ -39,7 +36,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("all errors of writes", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     for (const request of STAGE) await client.ask(request);
     for (const [what, request, err] of WRITE_ERRORS) {
       const [reply] = await client.ask(request);
@@ -48,7 +45,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("opening a session", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     for (const timeOut of [0, -1, 1, 4000, 4001, 5_000_000]) {
       const client = await dialogue.open();
       await client.connect({ timeOut });
@@ -65,7 +62,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("reconnecting to a session", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const first = await dialogue.connect();
     await first.ask(op.create("/back", { flags: 1 }));
     const second = await dialogue.open();
@@ -90,7 +87,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     ["HTTP", Buffer.from("GET / HTTP/1.1\r\n\r\n").toString("hex")],
     ["a word nobody knows", Buffer.from("wxyz").toString("hex")],
   ])("first bytes: %s", async (_what, hex) => {
-    const client = await new Dialogue(peers).open();
+    const client = await new Dialogue(sides).open();
     client.say(() => Buffer.from(hex, "hex"));
     expect(await client.closes()).toBe(true);
   });
@@ -101,21 +98,21 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     ["an empty frame", "00000000"],
     ["half a header", "0000000400000001"],
   ])("invalid bytes in an open session: %s", async (_what, hex) => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     client.say(() => Buffer.from(hex, "hex"));
     expect(await client.closes()).toBe(true);
     await client.hear();
   });
 
   test.each([55, 0, 10, 13_000, -1, -2, 108, 99])("opcode %i", async (type) => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     // Sent separately: Apache answers such a request in another thread than the previous ping, and sometimes before it.
     await client.ask(op.empty(type));
     expect(await client.closes()).toBe(true);
   });
 
   test("valid and invalid reads", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     const made = [
       op.create("/r", { data: "text" }),
       op.create("/r/null", { data: null }),
@@ -171,7 +168,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("truncated reads", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     await client.ask(op.create("/short"));
     const requests = [
       op.cut(op.getData("/short"), 1),
@@ -189,7 +186,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("sequential nodes and the parent's Stat", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     await client.ask(op.create("/seq"));
     for (const flags of [2, 3, 0, 2, 1, 3]) {
       await client.ask(op.create(`/seq/f${flags}-`, { flags, type: OpCode.create2, data: "abc" }));
@@ -210,7 +207,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("valid and invalid multis", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     const { create, check, remove, setData, multi } = op;
     // Without create2: 3.8.0 treats it as create and answers without the Stat that the C client expects.
     const requests = [
@@ -244,7 +241,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("one-shot watches: kinds, order, and position relative to replies", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
     const change = async (...requests: op.RawRequest[]): Promise<void> => {
       for (const request of requests) {
@@ -277,7 +274,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("persistent watches, checkWatches and removeWatches", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
     const change = async (...requests: op.RawRequest[]): Promise<void> => {
       for (const request of requests) {
@@ -303,7 +300,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("setWatches: missed events are sent at once and in order, and the other watches are registered", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
     for (const request of [op.create("/sw"), op.create("/sw/a"), op.create("/sw/b")]) await writer.ask(request);
     const all = ["/sw", "/sw/a", "/sw/gone"];
@@ -327,7 +324,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("logins and ACLs", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const [alice, bob] = [await dialogue.connect(), await dialogue.connect()];
     await alice.ask(op.auth("digest", "alice:secret"), {}, -4);
     await alice.ask(op.auth("digest", "alice:secret"), {}, -4);
@@ -355,7 +352,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("closing a session with requests after closeSession", async () => {
-    const dialogue = new Dialogue(peers);
+    const dialogue = new Dialogue(sides);
     const [client, other] = [await dialogue.connect(), await dialogue.connect()];
     await client.ask(op.create("/cl", { flags: 1 }));
     await other.ask(op.exists("/cl", true));
@@ -366,7 +363,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("a long pipeline of all kinds of requests", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     const requests: op.RawRequest[] = [op.create("/pipe")];
     for (let n = 0; n < 50; n++) {
       requests.push(op.create(`/pipe/${n % 7}`, { data: `${n}` }), op.getData(`/pipe/${n % 5}`), op.ping);
@@ -379,7 +376,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("a frame with bytes after its record", async () => {
-    const client = await new Dialogue(peers).connect();
+    const client = await new Dialogue(sides).connect();
     const longer = ([type, write]: op.RawRequest): op.RawRequest => [
       type,
       (w) => {
@@ -394,6 +391,8 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
 
   test("both servers have logged the same txns", () => {
     expect(sides.own.entries.length).toBeGreaterThan(400);
-    expect(describeTxns(sides.own.entries.map(decodeTxn))).toEqual(describeTxns(txnsIn(sides.directory)));
+    expect(describeTxns(sides.own.entries.map(decodeTxn))).toEqual(
+      describeTxns(txnsIn(sides.apache.server(1).dataDir)),
+    );
   });
 });

@@ -53,10 +53,6 @@ export function sessionIn(frame: Buffer): bigint {
   return new JuteReader(frame, 8).int64();
 }
 
-export function zxidIn(frame: Buffer): number {
-  return new JuteReader(frame, 4).long();
-}
-
 function describeZxid(zxid: number, base: number): string {
   return zxid <= 0 ? String(zxid) : `base + ${zxid - base}`;
 }

@@ -1,15 +1,19 @@
 /** Sends the same bytes to two servers and checks that both answer the same. */
+
+import { once } from "node:events";
 import { expect } from "vitest";
-import type { SessionId } from "../../spec/vocabulary.ts";
+import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
-import { sessionPassword } from "../../src/common/protocol/session-password.ts";
-import { frame, request } from "../../src/testing/support/raw-client.ts";
+import { type ConnectFields, connectFrame, replyIn, request } from "../../src/testing/support/raw-client.ts";
 import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
-import { type Described, describeConnectResponse, describeReply, sessionIn, zxidIn } from "./describe.ts";
-import type { Peer, PeerConnection } from "./peers.ts";
+import { type StandaloneClient, StandaloneServer } from "../../src/testing/support/standalone-server.ts";
+import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import { type Described, describeConnectResponse, describeReply, sessionIn } from "./describe.ts";
 
 /** Long enough that no session expires during the test. */
-export const SESSION_TIMEOUT_MS = 600_000;
+const SESSION_TIMEOUT_MS = 600_000;
+/** The longest wait for Apache. What is still missing then is reported by the comparison. */
+const PATIENCE_MS = 5000;
 
 /** Differences to ignore, because they are intended or cannot be avoided. */
 export interface Leniency {
@@ -19,18 +23,36 @@ export interface Leniency {
   readonly eventOrder?: boolean;
 }
 
+/** Our server in this process and Apache's in its own, with the same configuration. */
+export interface Sides {
+  readonly own: StandaloneServer;
+  readonly apache: Ensemble;
+}
+
+/** `more`: additional lines of Apache's zoo.cfg. */
+export async function startSides(more: readonly string[] = []): Promise<Sides> {
+  const settings = ["tickTime=2000", `maxSessionTimeout=${SESSION_TIMEOUT_MS}`, "maxClientCnxns=0", ...more];
+  return {
+    own: new StandaloneServer({ maxSessionTimeoutMs: SESSION_TIMEOUT_MS }),
+    apache: await startEnsemble({ servers: 1, kind: "apache", settings, timeoutMs: 60_000 }),
+  };
+}
+
 export class Dialogue {
-  readonly peers: readonly Peer[];
+  readonly #sides: Sides;
   /** Per server, the first zxid of the test; other zxids are compared relative to it. */
   readonly bases: number[] = [];
 
-  constructor(peers: readonly Peer[]) {
-    this.peers = peers;
+  constructor(sides: Sides) {
+    this.#sides = sides;
   }
 
   /** Opens a connection to each server without sending anything. */
   async open(): Promise<Pair> {
-    return new Pair(this, await Promise.all(this.peers.map((peer) => peer.open())));
+    const { own, apache } = this.#sides;
+    const theirs = new TcpClient(apache.server(1).clientPort);
+    await once(theirs.socket, "connect");
+    return new Pair(this, own.accept(), theirs);
   }
 
   /** A client with its own session on each server. */
@@ -49,31 +71,32 @@ interface Asked {
 /** One client with a connection to each server. */
 export class Pair {
   readonly #dialogue: Dialogue;
-  readonly #connections: readonly PeerConnection[];
+  readonly #own: StandaloneClient;
+  readonly #apache: TcpClient;
   readonly sessionIds: bigint[] = [0n, 0n];
   #asked: Asked[] = [];
   #nextXid = 1;
 
-  constructor(dialogue: Dialogue, connections: readonly PeerConnection[]) {
+  constructor(dialogue: Dialogue, own: StandaloneClient, apache: TcpClient) {
     this.#dialogue = dialogue;
-    this.#connections = connections;
+    this.#own = own;
+    this.#apache = apache;
   }
 
-  /** Sends the same bytes to both servers, or the result of `bytesFor` for each one's session. */
-  say(bytesFor: (sessionId: bigint) => Buffer): void {
-    for (const [at, connection] of this.#connections.entries())
-      connection.send(bytesFor(this.sessionIds[at] as bigint));
+  /** Sends bytes to both servers: `bytesFor(0)` to ours, `bytesFor(1)` to Apache's. */
+  say(bytesFor: (at: number) => Buffer): void {
+    // Advances the clock, so that ctime and mtime can differ.
+    this.#own.server.time.ms += 5;
+    this.#own.send(bytesFor(0));
+    this.#apache.send(bytesFor(1));
   }
 
-  async connect(fields: ConnectFields = {}): Promise<void> {
-    const sessionIds = fields.of?.sessionIds ?? [0n, 0n];
-    for (const [at, connection] of this.#connections.entries()) {
-      connection.send(connectFrame(sessionIds[at] as bigint, fields));
-    }
+  /** `of`: the client whose session to continue. */
+  async connect({ of, ...fields }: ConnectFields & { readonly of?: Pair } = {}): Promise<void> {
+    this.say((at) => connectFrame({ timeOut: SESSION_TIMEOUT_MS, sessionId: of?.sessionIds[at] ?? 0n, ...fields }));
     const answers = await this.#frames();
-    expect(answers.map((frames) => frames.map(describeConnectResponse))[1]).toEqual(
-      answers.map((frames) => frames.map(describeConnectResponse))[0],
-    );
+    const [ours, theirs] = answers.map((frames) => frames.map(describeConnectResponse));
+    expect(ours).toEqual(theirs);
     for (const [at, frames] of answers.entries()) {
       if (frames[0] === undefined) continue;
       this.sessionIds[at] = sessionIn(frames[0]);
@@ -93,23 +116,24 @@ export class Pair {
   /** Sends a request that contains a zxid, computed from each server's own base. */
   async askEach(make: (base: number) => RawRequest): Promise<Described[]> {
     const xid = this.#nextXid++;
-    for (const [at, connection] of this.#connections.entries()) {
+    this.say((at) => {
       const [type, write] = make(this.#dialogue.bases[at] as number);
       if (at === 0) this.#asked.push({ xid, op: type });
-      connection.send(request(xid, type, write));
-    }
+      return request(xid, type, write);
+    });
     return this.hear({ eventOrder: true });
   }
 
   /** Closes both connections without ending the sessions. */
   drop(): void {
-    for (const connection of this.#connections) connection.drop();
+    if (!this.#own.closed) this.#own.hangUp();
+    this.#apache.drop();
   }
 
   /** Ends the session on both servers, ignoring the answers. */
   async leave(): Promise<void> {
     if (await this.closes()) return;
-    this.say(() => request(this.#nextXid++, OpCode.closeSession));
+    this.say(() => request(this.#nextXid, OpCode.closeSession));
     await this.#frames();
     this.drop();
   }
@@ -155,48 +179,31 @@ export class Pair {
 
   /** Checks that either both or none of the connections are closed, and returns which. */
   async closes(): Promise<boolean> {
-    const [own, apache] = this.#connections as [PeerConnection, PeerConnection];
-    const expected = await own.closes(false);
-    expect(expected ? "closed" : "open").toBe((await apache.closes(expected)) ? "closed" : "open");
-    return expected;
+    const { closed } = this.#own;
+    if (closed) await this.#apache.until(() => false, PATIENCE_MS);
+    expect(closed ? "closed" : "open").toBe(this.#apache.closed ? "closed" : "open");
+    return closed;
   }
 
   async #frames(): Promise<readonly Buffer[][]> {
-    const [own, apache] = this.#connections as [PeerConnection, PeerConnection];
-    const ours = await own.frames(0);
-    return [ours, await apache.frames(ours.length)];
+    const ours: Buffer[] = [];
+    const theirs: Buffer[] = [];
+    // A long pipeline is answered over several turns of the event loop.
+    for (let more = this.#own.frames(); more.length > 0; more = this.#own.frames()) {
+      ours.push(...more);
+      if (!this.#own.closed) this.#own.server.endTurn();
+    }
+    await this.#apache.until(() => theirs.push(...this.#apache.frames()) >= ours.length, PATIENCE_MS);
+    return [ours, theirs];
   }
 
   /** Determines the present zxid of both servers. */
   async #findBases(): Promise<void> {
-    if (await (this.#connections[0] as PeerConnection).closes(false)) return;
+    if (this.#own.closed) return;
     this.say(() => request(Xid.ping, OpCode.ping));
     const answers = await this.#frames();
-    for (const [at, frames] of answers.entries()) this.#dialogue.bases[at] = zxidIn(frames[0] as Buffer);
+    for (const [at, frames] of answers.entries()) this.#dialogue.bases[at] = replyIn(frames[0] as Buffer).zxid;
   }
-}
-
-export interface ConnectFields {
-  /** The client whose session to continue. */
-  readonly of?: Pair;
-  readonly timeOut?: number;
-  readonly lastZxidSeen?: bigint;
-  /** undefined: the correct password. */
-  readonly passwd?: Buffer | null;
-  /** undefined: not sent, as by clients before 3.4. */
-  readonly readOnly?: boolean | null;
-}
-
-function connectFrame(sessionId: bigint, fields: ConnectFields): Buffer {
-  const right = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId as SessionId);
-  return frame((w) => {
-    w.int(0);
-    w.int64(fields.lastZxidSeen ?? 0n);
-    w.int(fields.timeOut ?? SESSION_TIMEOUT_MS);
-    w.int64(sessionId);
-    w.buffer(fields.passwd === undefined ? right : fields.passwd);
-    if (fields.readOnly !== null) w.bool(fields.readOnly ?? false);
-  });
 }
 
 /** Sorts each group of consecutive events separately, so that their position relative to replies is preserved. */

@@ -6,9 +6,10 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { apacheVersion, unless } from "../../linearizability/cluster/installed.ts";
-import { Sides } from "./peers.ts";
-import { play } from "./random-run.ts";
-import { scripts } from "./random-steps.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+import { Dialogue, type Pair, type Sides, startSides } from "./dialogue.ts";
+import { type Act, CLIENTS, scripts } from "./random-steps.ts";
 
 const installed = apacheVersion?.startsWith("3.8.") ?? false;
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
@@ -20,14 +21,61 @@ describe.skipIf(!installed)(`random scripts on both servers${unless(installed, "
 
   beforeAll(async () => {
     // Only answers are compared, so the disk does not matter.
-    sides = await Sides.start(["forceSync=no"]);
+    sides = await startSides(["forceSync=no"]);
   }, 90_000);
 
-  afterAll(() => sides?.end());
+  afterAll(() => sides?.apache[Symbol.asyncDispose]());
 
   test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
     let roots = 0;
-    const same = fc.asyncProperty(scripts(ACTS), (script) => play(sides.peers, `/r${roots++}`, script));
+    const same = fc.asyncProperty(scripts(ACTS), (script) => play(sides, `/r${roots++}`, script));
     await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });
   });
 });
+
+/** Compares what every client hears after every act. `root`: a path that no earlier script has used. */
+async function play(sides: Sides, root: string, script: readonly Act[]): Promise<void> {
+  const dialogue = new Dialogue(sides);
+  const clients: Pair[] = [];
+  for (let i = 0; i < CLIENTS; i++) clients.push(await dialogue.connect());
+  const [first] = clients as [Pair, ...Pair[]];
+  await first.ask(op.create(root));
+  for (const act of script) await perform(dialogue, clients, act, root);
+  for (const client of clients) await client.leave();
+}
+
+async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: string): Promise<void> {
+  const client = clients[act.client] as Pair;
+  switch (act.act) {
+    case "ask":
+      await client.ask(act.request(root), { eventOrder: true });
+      // Rejected credentials and forbidden requests end a connection, which was compared with the answer.
+      if (await client.closes()) clients[act.client] = await dialogue.connect();
+      break;
+    case "exists": {
+      const path = `${root}${act.path}`;
+      if (await mayRead(client, path)) await client.ask(op.exists(path, act.watch), { eventOrder: true });
+      break;
+    }
+    case "reconnect": {
+      const back = await dialogue.open();
+      client.drop();
+      await back.connect({ of: client });
+      clients[act.client] = back;
+      // Only Apache reports missed events of other nodes.
+      const watched: string[] = [];
+      for (const below of act.watched) if (await mayRead(back, `${root}${below}`)) watched.push(`${root}${below}`);
+      await back.askEach((base) => op.setWatches(base, watched, watched, watched));
+      break;
+    }
+    case "close":
+      await client.ask(op.closeSession, { eventOrder: true });
+      clients[act.client] = await dialogue.connect();
+  }
+  for (const other of clients) if (other !== client) await other.hear({ eventOrder: true });
+}
+
+async function mayRead(client: Pair, path: string): Promise<boolean> {
+  const answers = await client.ask(op.getData(path), { eventOrder: true });
+  return answers.at(-1)?.err !== ErrorCode.NOAUTH;
+}

@@ -12,61 +12,22 @@ import {
   truncateSync,
   writeSync,
 } from "node:fs";
-import { connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { Random } from "../../src/testing/random.ts";
+import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
+import * as op from "../../src/testing/support/raw-requests.ts";
+import { exchange } from "../../src/testing/support/tcp-client.ts";
 
-/** Everything received until the server closes; undefined if the connection is still open after 3 s. */
-function exchange(port: number, ...chunks: readonly Buffer[]): Promise<Buffer | undefined> {
-  return new Promise((resolve) => {
-    const received: Buffer[] = [];
-    const socket = connectSocket({ host: "127.0.0.1", port });
-    const kept = setTimeout(() => {
-      resolve(undefined);
-      socket.destroy();
-    }, 3000);
-    socket.on("connect", () => {
-      for (const chunk of chunks) socket.write(chunk);
-    });
-    socket.on("data", (chunk) => received.push(chunk));
-    socket.on("error", () => {});
-    socket.on("close", () => {
-      clearTimeout(kept);
-      resolve(Buffer.concat(received));
-    });
-  });
-}
+const { BADARGUMENTS, MARSHALLINGERROR, NONODE } = ErrorCode;
 
-const MARSHALLINGERROR = -5;
-const BADARGUMENTS = -8;
-const NONODE = -101;
-
-function int(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return bytes;
-}
-
-function long(value: bigint): Buffer {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigInt64BE(value);
-  return bytes;
-}
-
-const frame = (...parts: readonly Buffer[]) => {
-  const body = Buffer.concat(parts);
-  return Buffer.concat([int(body.length), body]);
-};
-const text = (value: string) => Buffer.concat([int(Buffer.byteLength(value)), Buffer.from(value)]);
-
-const connectRequest = ({ lastZxid = 0n, sessionId = 0n, password = Buffer.alloc(16) as Buffer } = {}) =>
-  frame(int(0), long(lastZxid), int(10_000), long(sessionId), int(password.length), password, Buffer.from([0]));
-const request = (xid: number, op: number, ...body: readonly Buffer[]) => frame(int(xid), int(op), ...body);
+const int = (value: number) => op.bytesOf((w) => w.int(value));
+const long = (value: bigint) => op.bytesOf((w) => w.int64(value));
 
 /** Reproducible invalid data. */
 function garbage(length: number, seed = 1): Buffer {
@@ -104,28 +65,28 @@ describe("invalid input from clients", () => {
     ["a connect request cut short", [int(10), garbage(10)]],
     ["an HTTP request", [Buffer.from("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")]],
     ["a TLS handshake", [Buffer.from("16030100f8010000f40303", "hex"), garbage(240)]],
-    ["a client from the future", [connectRequest({ lastZxid: 0x7fffffff00000000n })]],
+    ["a client from the future", [connectFrame({ lastZxidSeen: 0x7fffffff00000000n })]],
   ])("%s on the client port is closed without an answer", async (_, chunks) => {
-    expect(await exchange(server.clientPort, ...chunks)).toEqual(Buffer.alloc(0));
+    expect(await exchange(server.clientPort, chunks)).toEqual(Buffer.alloc(0));
     await expectNobodyNoticed();
   });
 
   test("a wrong password is refused, and the session's owner keeps its connection", async () => {
-    const stolen = connectRequest({ sessionId: bystander.sessionId, password: garbage(16) });
-    const answer = await exchange(server.clientPort, stolen);
+    const stolen = connectFrame({ sessionId: bystander.sessionId, passwd: garbage(16) });
+    const answer = await exchange(server.clientPort, [stolen]);
     expect(answer?.subarray(4)).toEqual(Buffer.concat([int(0), int(0), long(0n), int(16), Buffer.alloc(17)]));
     await expectNobodyNoticed();
   });
 
   test("an unknown operation is answered with UNIMPLEMENTED, then the connection is closed", async () => {
-    const answer = await exchange(server.clientPort, connectRequest(), request(7, 55));
-    expect(answer?.subarray(41)).toEqual(frame(int(7), long(-1n), int(-6)));
+    const answer = await exchange(server.clientPort, [connectFrame(), request(7, 55)]);
+    expect(answer?.subarray(41)).toEqual(Buffer.concat([int(16), int(7), long(-1n), int(-6)]));
     await expectNobodyNoticed();
   });
 
   test("a truncated record is answered with MARSHALLINGERROR, and the session continues", async () => {
-    const cut = request(1, 4, int(100), Buffer.from("/a"));
-    const answer = await exchange(server.clientPort, connectRequest(), cut, request(2, -11));
+    const cut = request(1, ...op.cut(op.getData("/a".repeat(50)), 99));
+    const answer = await exchange(server.clientPort, [connectFrame(), cut, request(2, ...op.closeSession)]);
     expect(answer!.readInt32BE(41 + 4)).toBe(1);
     expect(answer!.readInt32BE(41 + 16)).toBe(MARSHALLINGERROR);
     expect(answer!.readInt32BE(61 + 4)).toBe(2);
@@ -145,28 +106,28 @@ describe("invalid input from clients", () => {
     ["/a/../b", NONODE],
     ["/a/", NONODE],
   ])("a create of the path %j gets %i", async (path, code) => {
-    const create = request(1, 1, text(path), int(0), int(1), int(31), text("world"), text("anyone"), int(0));
-    const answer = await exchange(server.clientPort, connectRequest(), create, request(2, -11));
+    const create = request(1, ...op.create(path));
+    const answer = await exchange(server.clientPort, [connectFrame(), create, request(2, ...op.closeSession)]);
     expect(answer!.readInt32BE(41 + 4)).toBe(1);
     expect(answer!.readInt32BE(41 + 16)).toBe(code);
     await expectNobodyNoticed();
   });
 
   test("unknown four-letter words are read as frame lengths", async () => {
-    expect(await exchange(server.clientPort, Buffer.from("abcd"))).toEqual(Buffer.alloc(0));
+    expect(await exchange(server.clientPort, [Buffer.from("abcd")])).toEqual(Buffer.alloc(0));
   });
 
   test.each(["quorum", "election"])("invalid bytes on the %s port end only that connection", async (kind) => {
     const port = kind === "quorum" ? server.ports.quorum : server.ports.election;
-    for (const [index, length] of [1, 40, 4096, 300_000].entries()) await exchange(port, garbage(length, index + 1));
-    await exchange(port, int(-1), garbage(100));
-    await exchange(port, long(-65536n), long(99n), int(1 << 30), garbage(100));
+    for (const [index, length] of [1, 40, 4096, 300_000].entries()) await exchange(port, [garbage(length, index + 1)]);
+    await exchange(port, [int(-1), garbage(100)]);
+    await exchange(port, [long(-65536n), long(99n), int(1 << 30), garbage(100)]);
     await expectNobodyNoticed();
     expect((await ensemble.followers()).length).toBe(2);
   });
 
   test("fifty connections that send garbage do not affect other clients", { timeout: 60_000 }, async () => {
-    const strangers = Array.from({ length: 50 }, (_, i) => exchange(server.clientPort, garbage(3, i + 1)));
+    const strangers = Array.from({ length: 50 }, (_, i) => exchange(server.clientPort, [garbage(3, i + 1)]));
     await expectNobodyNoticed();
     await Promise.all(strangers);
     await expectNobodyNoticed();

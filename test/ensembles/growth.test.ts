@@ -6,7 +6,8 @@ import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect } from "../../src/client/index.ts";
-import { ABSURD_EPOCH, absurdVote, followerInfo, say } from "../../src/testing/support/invalid-messages.ts";
+import { ABSURD_EPOCH, absurdVote, followerInfo } from "../../src/testing/support/invalid-messages.ts";
+import { exchange } from "../../src/testing/support/tcp-client.ts";
 
 const PATIENCE = { timeout: 120_000 };
 
@@ -68,9 +69,9 @@ test(
       return zooCfg;
     });
     const [quorumPort, electionPort] = ports as [number, number];
-    for (const epoch of [0, 1, ABSURD_EPOCH]) await say(quorumPort, followerInfo(follower.id, epoch));
-    await say(quorumPort, followerInfo(99, ABSURD_EPOCH));
-    for (const sid of [follower.id, 99]) await say(electionPort, absurdVote(sid));
+    for (const epoch of [0, 1, ABSURD_EPOCH]) await exchange(quorumPort, [followerInfo(follower.id, epoch)], 300);
+    await exchange(quorumPort, [followerInfo(99, ABSURD_EPOCH)], 300);
+    for (const sid of [follower.id, 99]) await exchange(electionPort, [absurdVote(sid)], 300);
     expect(await leader.mode()).toBe("leader");
     expect(await follower.mode()).toBe("follower");
     await until("the refusals", () => leader.log.includes("no election can have reached round"));

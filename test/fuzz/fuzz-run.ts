@@ -2,8 +2,9 @@
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
-import { type RawClient, request } from "../../src/testing/support/raw-client.ts";
+import { request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../src/testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
 import { HostileRequests } from "./hostile-requests.ts";
 
@@ -50,7 +51,7 @@ class FuzzRun {
     maxIdentities: 200,
   });
   readonly #witness = this.#server.connect(40_000);
-  readonly #clients: RawClient[] = [];
+  readonly #clients: StandaloneClient[] = [];
 
   constructor(seed: number) {
     this.#random = new Random(seed);
@@ -86,7 +87,7 @@ class FuzzRun {
   }
 
   #ask(at: number): void {
-    let client = this.#clients[at] as RawClient;
+    let client = this.#clients[at] as StandaloneClient;
     if (client.closed) {
       client = this.#server.connect(40_000);
       this.#clients[at] = client;
@@ -105,7 +106,7 @@ class FuzzRun {
     if (at > 1) this.#read(client);
   }
 
-  #read(client: RawClient): void {
+  #read(client: StandaloneClient): void {
     this.answers += client.frames().length;
     if (client.drainAsked && !client.closed) client.drain();
   }

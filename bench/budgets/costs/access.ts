@@ -13,11 +13,11 @@ import {
   setData,
   sync,
 } from "../../../src/testing/support/raw-requests.ts";
-import type { CostlyClient } from "../costly-client.ts";
+import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
-async function authenticate(client: CostlyClient, count: number): Promise<void> {
-  await client.ask(range(count).map((i) => auth("digest", `user${i}:secret`)));
+async function authenticate(client: TcpClient, count: number): Promise<void> {
+  await client.call(range(count).map((i) => auth("digest", `user${i}:secret`)));
 }
 
 export const ACCESS: readonly Cost[] = [
@@ -34,8 +34,8 @@ export const ACCESS: readonly Cost[] = [
     servers: 3,
     async ask(_, open) {
       const client = await open();
-      for (const i of range(250)) await client.ask([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
-      await client.ask([create("/a")]);
+      for (const i of range(250)) await client.call([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
+      await client.call([create("/a")]);
     },
   },
   {
@@ -44,7 +44,7 @@ export const ACCESS: readonly Cost[] = [
     servers: 3,
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/a"), ...range(250).map((i) => auth("digest", `${i}${"x".repeat(200)}:secret`))]);
+      await client.call([create("/a"), ...range(250).map((i) => auth("digest", `${i}${"x".repeat(200)}:secret`))]);
       client.repeat(5000, setData("/a", ""));
       client.repeat(5000, sync("/a"));
       await client.answered();
@@ -69,7 +69,7 @@ export const ACCESS: readonly Cost[] = [
       const client = await open();
       await authenticate(client, 250);
       const acl = Array(60_000).fill({ perms: 31, scheme: "auth", id: "" });
-      await client.ask([create("/acl", { acl }), create("/acl2", { acl: acl.slice(0, 100) })]);
+      await client.call([create("/acl", { acl }), create("/acl2", { acl: acl.slice(0, 100) })]);
       client.repeat(100, setAcl("/acl2", acl));
       await client.answered();
     },
@@ -80,7 +80,7 @@ export const ACCESS: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       await authenticate(client, 250);
-      await client.ask([create("/a")]);
+      await client.call([create("/a")]);
       client.repeat(
         200,
         setAcl(
@@ -98,7 +98,7 @@ export const ACCESS: readonly Cost[] = [
       const client = await open();
       const acl = (node: number) =>
         range(20_000).map((i) => ({ perms: 31, scheme: "digest", id: `${node}${i.toString(36)}:x` }));
-      for (const node of range(10)) await client.ask([create(`/acl${node}`, { acl: acl(node) })]);
+      for (const node of range(10)) await client.call([create(`/acl${node}`, { acl: acl(node) })]);
       await authenticate(client, 250);
       client.repeat(1000, getData("/acl1"));
       client.repeat(100, getAcl("/acl1"));
@@ -113,8 +113,8 @@ export const ACCESS: readonly Cost[] = [
       await authenticate(client, 250);
       const ids = { digest: (i: number) => `user${i}:x`, ip: (i: number) => `2001:db8::${i}/64` };
       for (const [scheme, id] of Object.entries(ids)) {
-        await client.ask([create(`/${scheme}`, { acl: range(16).map((i) => ({ perms: 31, scheme, id: id(i) })) })]);
-        await client.ask([multi(Array(20_000).fill(getData(`/${scheme}`)), OpCode.multiRead)]);
+        await client.call([create(`/${scheme}`, { acl: range(16).map((i) => ({ perms: 31, scheme, id: id(i) })) })]);
+        await client.call([multi(Array(20_000).fill(getData(`/${scheme}`)), OpCode.multiRead)]);
       }
     },
   },
@@ -125,7 +125,7 @@ export const ACCESS: readonly Cost[] = [
       const client = await open();
       for (const group of range(80)) {
         const acl = (i: number) => [{ perms: 31, scheme: "digest", id: `${similarText(group * 50 + i)}:x` }];
-        await client.ask([multi(range(50).map((i) => create(`/${group}-${i}`, { acl: acl(i) })))]);
+        await client.call([multi(range(50).map((i) => create(`/${group}-${i}`, { acl: acl(i) })))]);
       }
     },
   },

@@ -100,7 +100,7 @@ export const CONNECTIONS: readonly Cost[] = [
     settings: ["syncLimit=200"],
     async ask({ observerPid }, open) {
       const client = await open();
-      await client.ask([create("/a")]);
+      await client.call([create("/a")]);
       process.kill(observerPid as number, "SIGSTOP");
       client.repeat(2000, setData("/a", Buffer.alloc(ALMOST_MIB)));
       await client.answered();

@@ -1,6 +1,6 @@
 /** One kind of costly requests, and what several kinds need. */
 import { create, multi } from "../../../src/testing/support/raw-requests.ts";
-import type { CostlyClient } from "../costly-client.ts";
+import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 
 export interface Place {
   readonly clientPort: number;
@@ -28,7 +28,7 @@ export interface Cost {
   /** Whether the server opens its AdminServer and `/metrics`. */
   readonly http?: true;
   /** Sends the requests; resolves when all have been answered or rejected. Opened connections are closed afterwards. */
-  ask(place: Place, open: () => Promise<CostlyClient>): Promise<void>;
+  ask(place: Place, open: () => Promise<TcpClient>): Promise<void>;
 }
 
 const MIB = 2 ** 20;
@@ -41,10 +41,10 @@ const CREATES_OF_MULTI = 1000;
 export const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 
 /** Creates `count` nodes below `parent`, with multis. */
-export async function createMany(client: CostlyClient, parent: string, count: number, flags = 0): Promise<void> {
-  await client.ask([create(parent)]);
+export async function createMany(client: TcpClient, parent: string, count: number, flags = 0): Promise<void> {
+  await client.call([create(parent)]);
   for (let from = 0; from < count; from += CREATES_OF_MULTI) {
     const names = range(Math.min(CREATES_OF_MULTI, count - from)).map((at) => `${parent}/${from + at}`);
-    await client.ask([multi(names.map((path) => create(path, { flags })))]);
+    await client.call([multi(names.map((path) => create(path, { flags })))]);
   }
 }

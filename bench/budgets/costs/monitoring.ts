@@ -2,10 +2,10 @@
 import { connect } from "node:net";
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { create, createTtl, exists, remove, setWatches } from "../../../src/testing/support/raw-requests.ts";
-import type { CostlyClient } from "../costly-client.ts";
+import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { ALMOST_MIB, type Cost, EPHEMERAL, type Place, range } from "./cost.ts";
 
-type Open = () => Promise<CostlyClient>;
+type Open = () => Promise<TcpClient>;
 
 const PERSISTENT_WITH_TTL = 5;
 const CLEAN_UP = ["extendedTypesEnabled=true", "znode.container.checkIntervalMs=60000"];
@@ -35,7 +35,7 @@ async function watchMillion(open: Open): Promise<void> {
     const client = await open();
     for (const group of range(250)) {
       const paths = range(1000).map((i) => `/${at}/${group}/${i}`);
-      await client.ask([setWatches(0, [], paths, [])]);
+      await client.call([setWatches(0, [], paths, [])]);
     }
   }
 }
@@ -56,7 +56,7 @@ export const MONITORING: readonly Cost[] = [
     name: "list-long-watches",
     what: "asks for wchc with 100 watched names of 1 MB of control characters",
     async ask(place, open) {
-      for (const i of range(100)) await (await open()).ask([exists(`/${"\x01".repeat(ALMOST_MIB - i)}`, true)]);
+      for (const i of range(100)) await (await open()).call([exists(`/${"\x01".repeat(ALMOST_MIB - i)}`, true)]);
       await place.prepared();
       await send(place.clientPort, "wchc");
     },
@@ -81,7 +81,7 @@ export const MONITORING: readonly Cost[] = [
     async ask(place, open) {
       const client = await open();
       for (const group of range(200))
-        await client.ask(range(1000).map((i) => create(`/${group}-${i}`, { flags: EPHEMERAL })));
+        await client.call(range(1000).map((i) => create(`/${group}-${i}`, { flags: EPHEMERAL })));
       await monitor(place, ["dump"]);
     },
   },
@@ -93,8 +93,8 @@ export const MONITORING: readonly Cost[] = [
     async ask(place, open) {
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
-      await client.ask([create(parent)]);
-      for (const i of range(600)) await client.ask([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      await client.call([create(parent)]);
+      for (const i of range(600)) await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
       await monitor(place, ["dump"]);
     },
   },
@@ -115,7 +115,7 @@ export const MONITORING: readonly Cost[] = [
       const client = await open();
       for (const i of range(100)) {
         const path = `/${i}${"x".repeat(ALMOST_MIB)}`;
-        await client.ask([create(path), remove(path)]);
+        await client.call([create(path), remove(path)]);
       }
       await monitor(place, ["mntr"]);
     },
@@ -128,10 +128,10 @@ export const MONITORING: readonly Cost[] = [
       const checked = sleep(65_000);
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
-      await client.ask([create(parent)]);
-      for (const i of range(300)) await client.ask([createTtl(`${parent}/${i}`, PERSISTENT_WITH_TTL, 1)]);
+      await client.call([create(parent)]);
+      for (const i of range(300)) await client.call([createTtl(`${parent}/${i}`, PERSISTENT_WITH_TTL, 1)]);
       for (const group of range(300))
-        await client.ask(range(1000).map((i) => createTtl(`/${group}-${i}`, PERSISTENT_WITH_TTL, 1)));
+        await client.call(range(1000).map((i) => createTtl(`/${group}-${i}`, PERSISTENT_WITH_TTL, 1)));
       await place.prepared();
       await checked;
     },

@@ -30,9 +30,9 @@ export const READS: readonly Cost[] = [
     what: "reads one node of 1 MB 50,000 times in one request, then 15 times in each of 100 requests",
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      await client.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       const reads = (count: number): RawRequest => multi(Array(count).fill(getData("/big")), OpCode.multiRead);
-      await client.ask([reads(50_000)]);
+      await client.call([reads(50_000)]);
       client.repeat(100, reads(15));
       await client.answered();
     },
@@ -42,8 +42,8 @@ export const READS: readonly Cost[] = [
     what: "lists a child with a name of 1 MB 50,000 times in one request",
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/a"), create(`/a/${"x".repeat(ALMOST_MIB)}`)]);
-      await client.ask([multi(Array(50_000).fill(getChildren("/a")), OpCode.multiRead)]);
+      await client.call([create("/a"), create(`/a/${"x".repeat(ALMOST_MIB)}`)]);
+      await client.call([multi(Array(50_000).fill(getChildren("/a")), OpCode.multiRead)]);
     },
   },
   {
@@ -51,9 +51,9 @@ export const READS: readonly Cost[] = [
     what: "60 clients each read 15 MB with one short request, at the same time",
     async ask(_, open) {
       const clients = await Promise.all(range(60).map(open));
-      await clients[0]?.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      await clients[0]?.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       const reads = multi(Array(15).fill(getData("/big")), OpCode.multiRead);
-      await Promise.all(clients.map((client) => client.ask([reads])));
+      await Promise.all(clients.map((client) => client.call([reads])));
     },
   },
   {
@@ -62,7 +62,7 @@ export const READS: readonly Cost[] = [
     async ask(_, open) {
       await createMany(await open(), "/many", 500_000);
       const clients = await Promise.all(range(50).map(open));
-      await Promise.all(clients.map((client) => client.ask([getChildren("/many")])));
+      await Promise.all(clients.map((client) => client.call([getChildren("/many")])));
     },
   },
   {
@@ -70,8 +70,8 @@ export const READS: readonly Cost[] = [
     what: "50 clients list 30 children with names of 1 MB",
     async ask(_, open) {
       const clients = await Promise.all(range(50).map(open));
-      for (const i of range(30)) await clients[0]?.ask([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
-      await Promise.all(clients.map((client) => client.ask([getChildren("/")])));
+      for (const i of range(30)) await clients[0]?.call([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
+      await Promise.all(clients.map((client) => client.call([getChildren("/")])));
     },
   },
   {
@@ -80,10 +80,10 @@ export const READS: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
-      await client.ask([create(parent), exists("/none", true)]);
-      for (const i of range(1000)) await client.ask([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
-      await client.ask([plain(OpCode.getEphemerals, "/")]);
-      await client.ask([closeSession]);
+      await client.call([create(parent), exists("/none", true)]);
+      for (const i of range(1000)) await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      await client.call([plain(OpCode.getEphemerals, "/")]);
+      await client.call([closeSession]);
     },
   },
   {
@@ -91,9 +91,9 @@ export const READS: readonly Cost[] = [
     what: "50 clients each ask for 1,000 answers of 1 MB and never read",
     async ask(_, open) {
       const clients = await Promise.all(range(50).map(open));
-      await clients[0]?.ask([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
+      await clients[0]?.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       for (const client of clients) {
-        client.stopReading();
+        client.socket.pause();
         client.repeat(1000, getData("/big"));
       }
       await sleep(5000);
@@ -114,7 +114,7 @@ export const READS: readonly Cost[] = [
     what: "keeps 10,000 reads outstanding for 10 s",
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/a", { data: Buffer.alloc(100) })]);
+      await client.call([create("/a", { data: Buffer.alloc(100) })]);
       const endMs = performance.now() + 10_000;
       while (performance.now() < endMs) {
         client.repeat(10_000, getData("/a"));

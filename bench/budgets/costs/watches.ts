@@ -12,8 +12,8 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       for (const i of range(3000)) {
-        if (client.ended) return;
-        await client.ask([exists(`/${i}${"x".repeat(ALMOST_MIB)}`, true)]);
+        if (client.closed) return;
+        await client.call([exists(`/${i}${"x".repeat(ALMOST_MIB)}`, true)]);
       }
     },
   },
@@ -23,7 +23,7 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       for (const group of range(70))
-        await client.ask([
+        await client.call([
           setWatches(
             0,
             [],
@@ -49,7 +49,7 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       for (const [at, client] of (await Promise.all(range(5).map(open))).entries()) {
         for (const group of range(40))
-          await client.ask([
+          await client.call([
             setWatches(
               0,
               [],
@@ -65,8 +65,8 @@ export const WATCHES: readonly Cost[] = [
     what: "has recursive watches on paths of 10,000 different lengths, and pipelines 20,000 writes",
     async ask(_, open) {
       const client = await open();
-      await client.ask(range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)));
-      await client.ask([create("/a"), multi(Array(2000).fill(setData("/a", "")))]);
+      await client.call(range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)));
+      await client.call([create("/a"), multi(Array(2000).fill(setData("/a", "")))]);
       client.repeat(20_000, setData("/a", ""));
       await client.answered();
     },
@@ -77,8 +77,8 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       const paths = range(3000).map((i) => "/d".repeat(i + 1));
-      await client.ask(paths.map((path) => create(path)));
-      await client.ask(paths.map((path) => addWatch(path, AddWatchMode.persistentRecursive)));
+      await client.call(paths.map((path) => create(path)));
+      await client.call(paths.map((path) => addWatch(path, AddWatchMode.persistentRecursive)));
       client.repeat(5, multi(Array(100).fill(setData(paths.at(-1) as string, ""))));
       await client.answered();
     },
@@ -89,13 +89,13 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       const writer = await open();
       const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);
-      for (const path of paths) await writer.ask([create(path)]);
+      for (const path of paths) await writer.call([create(path)]);
       const clients = await Promise.all(range(50).map(open));
       for (const client of clients) {
-        await client.ask(paths.map((path) => addWatch(path, AddWatchMode.persistent)));
-        client.stopReading();
+        await client.call(paths.map((path) => addWatch(path, AddWatchMode.persistent)));
+        client.socket.pause();
       }
-      for (const _ of range(100)) await writer.ask(paths.map((path) => setData(path, "")));
+      for (const _ of range(100)) await writer.call(paths.map((path) => setData(path, "")));
     },
   },
   {
@@ -103,8 +103,8 @@ export const WATCHES: readonly Cost[] = [
     what: "60 clients watch a node that one multi changes 10,000 times",
     async ask(_, open) {
       const writer = await open();
-      await writer.ask([create("/a")]);
-      for (const _ of range(60)) await (await open()).ask([addWatch("/a", AddWatchMode.persistent)]);
+      await writer.call([create("/a")]);
+      for (const _ of range(60)) await (await open()).call([addWatch("/a", AddWatchMode.persistent)]);
       writer.repeat(5, multi(Array(10_000).fill(setData("/a", ""))));
       await writer.answered();
     },

@@ -12,12 +12,12 @@ export const WRITES: readonly Cost[] = [
     what: "pipelines multis of a megabyte: 100 of 40,000 checks, 20 of 10,000 creates and as many deletes",
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/a")]);
+      await client.call([create("/a")]);
       client.repeat(100, multi(Array(40_000).fill(check("/a"))));
       await client.answered();
       const names = range(10_000).map((i) => `/a/${i}`);
       const [make, clear] = [multi(names.map((name) => create(name))), multi(names.map((name) => remove(name)))];
-      for (const _ of range(20)) client.send([make, clear]);
+      for (const _ of range(20)) client.pipeline([make, clear]);
       await client.answered();
     },
   },
@@ -29,7 +29,7 @@ export const WRITES: readonly Cost[] = [
       const paths = collidingNames(40_000).map((name) => `/${name}`);
       for (const change of [create, remove]) {
         for (let from = 0; from < paths.length; from += 2000)
-          await client.ask([multi(paths.slice(from, from + 2000).map((path) => change(path)))]);
+          await client.call([multi(paths.slice(from, from + 2000).map((path) => change(path)))]);
       }
     },
   },
@@ -41,10 +41,10 @@ export const WRITES: readonly Cost[] = [
       let path = "";
       for (const _ of range(3000)) {
         path += "/d";
-        client.send([create(path)]);
+        client.pipeline([create(path)]);
       }
       await client.answered();
-      await client.ask([addWatch("/d", AddWatchMode.persistentRecursive)]);
+      await client.call([addWatch("/d", AddWatchMode.persistentRecursive)]);
       client.repeat(20_000, setData(path, ""));
       await client.answered();
     },
@@ -55,7 +55,7 @@ export const WRITES: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       await createMany(client, "/mine", 200_000, EPHEMERAL);
-      await client.ask([[OpCode.closeSession, () => {}]]);
+      await client.call([[OpCode.closeSession, () => {}]]);
     },
   },
   {
@@ -66,8 +66,8 @@ export const WRITES: readonly Cost[] = [
       for (const group of range(100)) {
         const opened = await Promise.all(range(100).map(open));
         const own = (path: string) => [create(path), create(`${path}/e`, { flags: EPHEMERAL })];
-        await Promise.all(opened.map((client, i) => client.ask(own(`/${group}-${i}`))));
-        for (const client of opened) client.leave();
+        await Promise.all(opened.map((client, i) => client.call(own(`/${group}-${i}`))));
+        for (const client of opened) client.drop();
       }
       await sleep(11_000);
     },
@@ -77,11 +77,11 @@ export const WRITES: readonly Cost[] = [
     what: "sets and removes the quota of 100,000 nodes 2,000 times in one multi",
     async ask(_, open) {
       const client = await open();
-      await client.ask([create("/many"), ...range(100_000).map((i) => create(`/many/${i}`))]);
+      await client.call([create("/many"), ...range(100_000).map((i) => create(`/many/${i}`))]);
       const stats = "/zookeeper/quota/many/zookeeper_stats";
-      await client.ask([create("/zookeeper/quota/many")]);
-      await client.ask([multi(range(2000).flatMap(() => [create(stats), remove(stats)]))]);
-      await client.ask(range(500).flatMap(() => [create(stats), remove(stats)]));
+      await client.call([create("/zookeeper/quota/many")]);
+      await client.call([multi(range(2000).flatMap(() => [create(stats), remove(stats)]))]);
+      await client.call(range(500).flatMap(() => [create(stats), remove(stats)]));
     },
   },
   {
@@ -91,9 +91,9 @@ export const WRITES: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       const quota = "/zookeeper/quota/a";
-      await client.ask([create("/a"), create(quota), create(`${quota}/zookeeper_stats`)]);
-      await client.ask([create(`${quota}/zookeeper_limits`, { data: "a=1,".repeat(250_000) })]);
-      await client.ask(range(100).map((i) => create(`/a/${i}`)));
+      await client.call([create("/a"), create(quota), create(`${quota}/zookeeper_stats`)]);
+      await client.call([create(`${quota}/zookeeper_limits`, { data: "a=1,".repeat(250_000) })]);
+      await client.call(range(100).map((i) => create(`/a/${i}`)));
     },
   },
 ];

@@ -1,11 +1,7 @@
-/**
- * Sessions that write continuously while their leader is killed: measures when the next write is acknowledged, and when
- * all sessions are served again.
- */
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { SetDataRequest } from "../../../src/common/protocol/records.ts";
-import { frame, nodePath } from "../requests.ts";
-import { WireSession } from "../wire-session.ts";
+import { request } from "../../../src/testing/support/raw-client.ts";
+import { setData } from "../../../src/testing/support/raw-requests.ts";
+import { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+import { nodePath } from "../requests.ts";
 import type { FailoverMission, FailoverOutcome, Stage } from "./job.ts";
 import { sleep } from "./steady.ts";
 
@@ -31,7 +27,7 @@ class Survivor {
   readonly #ports: readonly number[];
   readonly #request: Buffer;
   #port: number;
-  #session: WireSession | null = null;
+  #session: TcpClient | null = null;
   #sentAt = 0;
   #stopped = false;
   killedAt: number | null = null;
@@ -39,9 +35,7 @@ class Survivor {
   constructor(ports: readonly number[], index: number) {
     this.#ports = ports;
     this.#port = index;
-    this.#request = frame(STABLE_XID, OpCode.setData, (writer) => {
-      SetDataRequest.write(writer, { path: nodePath(index), data: Buffer.alloc(100, "f"), version: -1 });
-    });
+    this.#request = request(STABLE_XID, ...setData(nodePath(index), Buffer.alloc(100, "f")));
   }
 
   async run(): Promise<void> {
@@ -67,13 +61,13 @@ class Survivor {
   /** Uses one connection until it is lost. */
   async #live(): Promise<void> {
     const port = this.#ports[this.#port % this.#ports.length] as number;
-    const known = this.#session === null ? {} : { ticket: this.#session.ticket };
-    const session = await WireSession.open({ port, timeoutMs: TIMEOUT_MS, patienceMs: PATIENCE_MS, ...known });
+    const known = this.#session === null ? {} : { sessionId: this.#session.sessionId, passwd: this.#session.passwd };
+    const session = await TcpClient.open({ port, timeOut: TIMEOUT_MS, patienceMs: PATIENCE_MS, ...known });
     this.#session = session;
     await new Promise<void>((gone) => {
       this.#gone = gone;
       session.onLost = gone;
-      session.onReply = (_xid, err) => {
+      session.onReply = ({ err }) => {
         const now = performance.now();
         if (err === 0) {
           this.acknowledged.push(now);

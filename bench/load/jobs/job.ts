@@ -1,6 +1,6 @@
 /** The missions of the load generator's process and their results. All of them are sent as JSON. */
 import type { Latencies } from "../latencies.ts";
-import type { Work } from "../load-requests.ts";
+import type { Work } from "../requests.ts";
 
 export type Mission =
   | PrepareMission

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
 import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
-import type { WorkKind } from "../load-requests.ts";
+import type { WorkKind } from "../requests.ts";
 import type { Moment, Stage } from "./job.ts";
 import { manySessions } from "./sessions.ts";
 import { load, prepare } from "./steady.ts";

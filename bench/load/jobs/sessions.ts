@@ -1,7 +1,8 @@
 /** Many sessions: how fast they can be opened, and what they cost while idle. */
 import { createHistogram } from "node:perf_hooks";
 import { latenciesOf, recordLatency } from "../latencies.ts";
-import { WireSession, type WireSessionOptions } from "../wire-session.ts";
+
+import { type SessionOptions, TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import type { SessionsMission, SessionsOutcome, Stage } from "./job.ts";
 import { sleep } from "./steady.ts";
 
@@ -20,8 +21,8 @@ interface Opening {
 }
 
 /** Sends pings from the start, because opening many sessions can take longer than their timeout. */
-export async function openSessions({ ports, count, atOnce, timeoutMs, opened }: Opening): Promise<WireSession[]> {
-  const sessions: WireSession[] = [];
+export async function openSessions({ ports, count, atOnce, timeoutMs, opened }: Opening): Promise<TcpClient[]> {
+  const sessions: TcpClient[] = [];
   setInterval(() => {
     for (const session of sessions) session.ping();
   }, PING_EVERY_MS).unref();
@@ -33,7 +34,7 @@ export async function openSessions({ ports, count, atOnce, timeoutMs, opened }: 
       const port = ports[index % ports.length] as number;
       // Linux finds a free port slowly if an address already has thousands in use.
       const localAddress = `127.0.${1 + (process.pid % 200)}.${1 + Math.floor(index / SESSIONS_PER_ADDRESS)}`;
-      sessions.push(await openPatiently({ port, timeoutMs, localAddress }));
+      sessions.push(await openPatiently({ port, timeOut: timeoutMs, localAddress }));
       opened((performance.now() - startedMs) * 1000);
     }
   };
@@ -42,10 +43,10 @@ export async function openSessions({ ports, count, atOnce, timeoutMs, opened }: 
 }
 
 /** Retries failed attempts, as clients do; the measured time includes them. */
-async function openPatiently(options: WireSessionOptions): Promise<WireSession> {
+async function openPatiently(options: SessionOptions): Promise<TcpClient> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await WireSession.open(options);
+      return await TcpClient.open(options);
     } catch (error) {
       if (attempt === ATTEMPTS) throw error;
       await sleep(RETRY_MS);
@@ -69,7 +70,7 @@ export async function manySessions(mission: SessionsMission, { moment, fail }: S
 }
 
 /** Not all at once, because each close is a write. */
-async function closeAll(sessions: WireSession[]): Promise<void> {
+async function closeAll(sessions: TcpClient[]): Promise<void> {
   const lane = async () => {
     // Sessions that were removed here receive no more pings.
     for (let session = sessions.pop(); session !== undefined; session = sessions.pop()) await session.close();

@@ -1,10 +1,10 @@
 /** A constant load: as fast as answers arrive, or at a given rate. */
 import { createHistogram } from "node:perf_hooks";
 import { latenciesOf } from "../latencies.ts";
-import { isPrivate, preparationOf, ringOf, valuesRing } from "../load-requests.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
+import { isPrivate, preparationOf, ringOf, valuesRing } from "../requests.ts";
 import type { LoadMission, LoadOutcome, OutcomeOf, PrepareMission, Stage } from "./job.ts";
 
 const PREPARING_OUTSTANDING = 100;

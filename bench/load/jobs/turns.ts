@@ -3,9 +3,9 @@
  * it either lasts longer than a turn or is over within one.
  */
 
-import { isPrivate, ringOf } from "../load-requests.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds } from "../process-usage.ts";
+import { isPrivate, ringOf } from "../requests.ts";
 import type { Stage, Target, TurnsLoad, TurnsMission, TurnsOutcome } from "./job.ts";
 import { newTally, sleep } from "./steady.ts";
 

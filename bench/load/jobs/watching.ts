@@ -1,11 +1,9 @@
 /** Many watches on one znode, and one watch on each of many znodes. */
-
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { CreateRequest, GetDataRequest, SetDataRequest } from "../../../src/common/protocol/records.ts";
 import { latenciesOf, recordLatency } from "../latencies.ts";
-import { frame, OPEN_ACL } from "../requests.ts";
-import type { WireSession } from "../wire-session.ts";
+import { request } from "../../../src/testing/support/raw-client.ts";
+import { create, getData, setData } from "../../../src/testing/support/raw-requests.ts";
+import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import type { DistinctWatchesMission, FanOutMission, Stage, WatchOutcome } from "./job.ts";
 import { openSessions } from "./sessions.ts";
 
@@ -22,13 +20,13 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
   const writer = await openWriter(ports, fail);
   await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
   const sessions = await openSessions({ ports, count: watchers, atOnce: 200, timeoutMs: TIMEOUT_MS, opened: () => {} });
+  for (const session of sessions) session.onLost = () => fail(new Error("The server closed a connection"));
   const latency = createHistogram();
   let setSeconds = 0;
   let firedSeconds = 0;
   for (let round = 0; round < rounds; round++) {
     const setMs = performance.now();
-    const watch = watchFrame(0, FAN_OUT_PATH);
-    await Promise.all(sessions.map((session) => replyTo(session, watch)));
+    await Promise.all(sessions.map((session) => session.call([getData(FAN_OUT_PATH, true)])));
     setSeconds += (performance.now() - setMs) / 1000;
     const sentMs = performance.now();
     const told = countdown(watchers, () => recordLatency(latency, (performance.now() - sentMs) * 1000));
@@ -53,7 +51,7 @@ export async function distinctWatches(mission: DistinctWatchesMission, { fail }:
   await Promise.all(
     own.map(({ session, paths: watched }) =>
       new Requests(session, fail).all(
-        watched.map((path) => watchFrame(0, path)),
+        watched.map((path) => watchFrame(path)),
         SETTING_OUTSTANDING,
       ),
     ),
@@ -74,15 +72,15 @@ export async function distinctWatches(mission: DistinctWatchesMission, { fail }:
 
 async function openWriter(ports: readonly number[], fail: (error: Error) => void): Promise<Requests> {
   const [session] = await openSessions({ ports, count: 1, atOnce: 1, timeoutMs: TIMEOUT_MS, opened: () => {} });
-  return new Requests(session as WireSession, fail);
+  return new Requests(session as TcpClient, fail);
 }
 
 /** Sends the requests of one session, with a limited number in progress. */
 class Requests {
-  readonly session: WireSession;
+  readonly session: TcpClient;
   readonly #fail: (error: Error) => void;
 
-  constructor(session: WireSession, fail: (error: Error) => void) {
+  constructor(session: TcpClient, fail: (error: Error) => void) {
     this.session = session;
     this.#fail = fail;
     session.onLost = () => fail(new Error("The server closed a connection"));
@@ -100,7 +98,7 @@ class Requests {
         sentMs.push(performance.now());
         this.session.send(frames[sent++] as Buffer);
       };
-      this.session.onReply = (_xid, err) => {
+      this.session.onReply = ({ err }) => {
         if (err !== 0 && !tolerant) this.#fail(new Error(`A request was answered with error ${err}`));
         if (latency !== undefined) recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
         answered++;
@@ -110,13 +108,6 @@ class Requests {
       while (sent < Math.min(outstanding, frames.length)) next();
     });
   }
-}
-
-function replyTo(session: WireSession, request: Buffer): Promise<void> {
-  return new Promise((resolve) => {
-    session.onReply = () => resolve();
-    session.send(request);
-  });
 }
 
 function countdown(count: number, each: () => void): { readonly one: () => void; readonly done: Promise<void> } {
@@ -137,18 +128,6 @@ function countdown(count: number, each: () => void): { readonly one: () => void;
   return { one, done };
 }
 
-function createFrame(path: string): Buffer {
-  return frame(0, OpCode.create, (writer) => {
-    CreateRequest.write(writer, { path, data: Buffer.alloc(100, "x"), acl: OPEN_ACL, flags: 0 });
-  });
-}
-
-function setFrame(path: string): Buffer {
-  return frame(0, OpCode.setData, (writer) => {
-    SetDataRequest.write(writer, { path, data: Buffer.alloc(100, "y"), version: -1 });
-  });
-}
-
-function watchFrame(xid: number, path: string): Buffer {
-  return frame(xid, OpCode.getData, (writer) => GetDataRequest.write(writer, { path, watch: true }));
-}
+const createFrame = (path: string) => request(0, ...create(path, { data: Buffer.alloc(100, "x") }));
+const setFrame = (path: string) => request(0, ...setData(path, Buffer.alloc(100, "y")));
+const watchFrame = (path: string) => request(0, ...getData(path, true));

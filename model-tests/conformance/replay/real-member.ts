@@ -9,10 +9,10 @@ import {
   writeInitialMessage,
   writeNotification,
 } from "../../../src/common/protocol/quorum/notification.ts";
-import { ConnectRequest } from "../../../src/common/protocol/records.ts";
 import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
+import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
 import { IsolatedServer, type Line } from "../paths/rigs/isolated-server.ts";
 
@@ -210,18 +210,7 @@ export class RealMember {
   /** A client requests a session, which takes one txn. @returns the session's id */
   propose(): bigint {
     const socket = this.#lone.accept("client");
-    const writer = new JuteWriter(64);
-    writer.int(0);
-    ConnectRequest.write(writer, {
-      protocolVersion: 0,
-      lastZxidSeen: 0 as Zxid,
-      timeOut: 30_000,
-      sessionId: 0n as never,
-      passwd: Buffer.alloc(16),
-      readOnly: false,
-    });
-    writer.patchInt(0, writer.offset - 4);
-    this.#lone.data(socket, writer.take());
+    this.#lone.data(socket, connectFrame({ timeOut: 30_000 }));
     this.look();
     const own = [...this.#lone.server.service.connections()].find((connection) => connection.socket === socket);
     return own?.sessionId ?? 0n;

@@ -3,12 +3,11 @@
  * server 3 leads. As in the models, only the leader's clock runs, and heartbeats overtake all other packets.
  */
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
-import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { isHeartbeat } from "../../../src/common/protocol/quorum/quorum-packet.ts";
-import { ConnectRequest } from "../../../src/common/protocol/records.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import { connectFrame, request } from "../../../src/testing/support/raw-client.ts";
 import { create, type RawRequest } from "../../../src/testing/support/raw-requests.ts";
 import { ClientCore, type ClientEvent, OPERATIONS, type Operation } from "../../models/sessions/client-core.ts";
 import { TICK_MS } from "../../models/sessions/leader-core.ts";
@@ -84,16 +83,7 @@ export class RealSessions {
   #open(): void {
     const { world } = this.#ensemble.member(LEADER);
     this.#otherSocket = world.accept("client");
-    const hello = new JuteWriter(64);
-    ConnectRequest.write(hello, {
-      protocolVersion: 0,
-      lastZxidSeen: 0 as Zxid,
-      timeOut: OTHER_TIMEOUT_MS,
-      sessionId: 0n as never,
-      passwd: Buffer.alloc(16),
-      readOnly: false,
-    });
-    this.#atLeader(this.#otherSocket, hello.take());
+    this.#atLeader(connectFrame({ timeOut: OTHER_TIMEOUT_MS }));
     this.#everywhere();
     for (const path of ["/a", "/b"]) {
       this.otherWrites({ text: "", path, request: create(path) });
@@ -106,11 +96,9 @@ export class RealSessions {
     for (const s of FOLLOWERS) while ((this.applied[s] as number) < this.committed) this.apply(s);
   }
 
-  #atLeader(socket: number, body: Buffer): void {
-    const length = Buffer.alloc(4);
-    length.writeInt32BE(body.length);
+  #atLeader(frame: Buffer): void {
     const leader = this.#ensemble.member(LEADER);
-    leader.world.data(socket, Buffer.concat([length, body]));
+    leader.world.data(this.#otherSocket, frame);
     leader.look();
     this.#gather();
   }
@@ -251,11 +239,7 @@ export class RealSessions {
   }
 
   otherWrites({ request: [op, write] }: Operation | { readonly request: RawRequest }): void {
-    const writer = new JuteWriter(64);
-    writer.int(++this.#othersXid);
-    writer.int(op);
-    write(writer);
-    this.#atLeader(this.#otherSocket, writer.take());
+    this.#atLeader(request(++this.#othersXid, op, write));
   }
 
   /**

@@ -4,13 +4,14 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
-import { type RawClient, type Reply, request } from "../../testing/support/raw-client.ts";
+import { type Reply, request } from "../../testing/support/raw-client.ts";
 import * as op from "../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** A server that commits only on request, and a client of it. */
-function pair(): { server: StandaloneServer; client: RawClient } {
+function pair(): { server: StandaloneServer; client: StandaloneClient } {
   const server = new StandaloneServer();
   const client = server.connect();
   client.one(...op.create("/n", { data: "0" }));
@@ -18,11 +19,9 @@ function pair(): { server: StandaloneServer; client: RawClient } {
   return { server, client };
 }
 
-const pipeline = (client: RawClient, requests: readonly op.RawRequest[], firstXid = 100): Reply[] => {
-  client.send(Buffer.concat(requests.map(([type, write], at) => request(firstXid + at, type, write))));
-  return client.replies();
-};
-const commitOne = (server: StandaloneServer, client: RawClient): Reply[] => {
+const pipeline = (client: StandaloneClient, requests: readonly op.RawRequest[], firstXid = 100): Reply[] =>
+  client.pipeline(requests, firstXid).replies();
+const commitOne = (server: StandaloneServer, client: StandaloneClient): Reply[] => {
   server.commit(1);
   server.endTurn();
   return client.replies();

@@ -1,8 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
-import { type RawClient, request } from "../../testing/support/raw-client.ts";
+import { request } from "../../testing/support/raw-client.ts";
 import * as op from "../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 /*
@@ -50,7 +51,7 @@ const event = fc.oneof(
 
 class Player {
   readonly #server: StandaloneServer;
-  #raw: RawClient;
+  #raw: StandaloneClient;
   #asked: number[] = [];
   #xid = 0;
   /** Whether it has sent invalid bytes, whose interpretation is unknown. */

@@ -1,5 +1,4 @@
 /** Invalid messages for the ports between servers. */
-import { connect } from "node:net";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { writeInitialMessage, writeNotification } from "../../common/protocol/quorum/notification.ts";
@@ -9,17 +8,6 @@ import type { Random } from "../random.ts";
 
 /** One less than the largest epoch that a zxid can contain. */
 export const ABSURD_EPOCH = 2 ** 21 - 2;
-
-/** Sends bytes to a local port and waits until the server closes the connection, at most 300 ms. */
-export function say(port: number, bytes: Buffer): Promise<void> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: "127.0.0.1", port }, () => socket.write(bytes));
-    socket.on("error", () => {});
-    socket.on("close", () => resolve());
-    socket.on("data", () => {});
-    setTimeout(() => socket.destroy(), 300);
-  });
-}
 
 /** For the quorum port: server `sid` claims to have promised `acceptedEpoch`. */
 export function followerInfo(sid: number, acceptedEpoch: number): Buffer {

@@ -1,14 +1,16 @@
-/** A client at the protocol level. */
+/** A client at the protocol level, for tests and benchmarks. It sends any bytes, and shows every frame that arrives. */
 
-import { type SessionId, ZERO_ZXID } from "../../../spec/vocabulary.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { frame } from "../../client/connection/request.ts";
 import { assert } from "../../common/assert.ts";
-import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import { FrameDecoder } from "../../common/protocol/jute/frame-decoder.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import { ConnectRequest, ConnectResponse, type RecordOf } from "../../common/protocol/records.ts";
+import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { ConnectResponse, type RecordOf } from "../../common/protocol/records.ts";
 import { sessionPassword } from "../../common/protocol/session-password.ts";
-import type { StandaloneServer } from "./standalone-server.ts";
+import type { RawRequest } from "./raw-requests.ts";
+
+const CHUNK_BYTES = 65_536;
 
 export interface Reply {
   readonly xid: number;
@@ -17,166 +19,129 @@ export interface Reply {
   readonly body: Buffer;
 }
 
-type ConnectFields = Partial<Omit<RecordOf<typeof ConnectRequest>, "sessionId">> & { readonly sessionId?: bigint };
+export interface ConnectFields {
+  readonly lastZxidSeen?: number | bigint;
+  readonly timeOut?: number;
+  /** Default: 0, which asks for a new session. */
+  readonly sessionId?: bigint;
+  /** Default: the correct password. */
+  readonly passwd?: Buffer | null;
+  /** null: not sent, as by clients before 3.4. */
+  readonly readOnly?: boolean | null;
+}
 
-/** A client at the protocol level: the test has the other end of the socket. */
+/** The owner of the connection provides `write`, and appends to `received`. */
 export class RawClient {
-  readonly server: StandaloneServer;
-  readonly socket: number;
-  /** All bytes that the server wrote. */
+  /** Bytes from the server that have not been decoded yet. */
   received: Buffer[] = [];
   closed = false;
-  paused = false;
-  drainAsked = false;
   sessionId = 0n as SessionId;
+  protected nextXid = 1;
+  readonly #write: (bytes: Buffer) => void;
   readonly #decoder = new FrameDecoder(0x7fffffff);
-  #frames: Buffer[] = [];
-  /** False until the first frame, which answers `connect`, has been read. */
+  /** False from `connect` until its answer has been read. */
   #greeted = true;
-  #nextXid = 1;
 
-  constructor(server: StandaloneServer, socket: number) {
-    this.server = server;
-    this.socket = socket;
+  constructor(write: (bytes: Buffer) => void) {
+    this.#write = write;
   }
 
-  /**
-   * Passes bytes to the server and ends the turn. Afterwards, the memory is overwritten to find code that keeps it
-   * without copying.
-   */
   send(bytes: Buffer): this {
-    const effects: Effects = [];
-    const lent = Buffer.from(bytes);
-    this.server.service.data(this.socket, lent, effects);
-    lent.fill(0xa5);
-    this.server.perform(effects);
-    this.server.endTurn();
+    this.#write(bytes);
     return this;
   }
 
   /** Requests a session; returns the answer if it arrives at once. */
   connect(fields: ConnectFields = {}): RecordOf<typeof ConnectResponse> | null {
     this.#greeted = false;
-    this.send(frame((writer) => ConnectRequest.write(writer, connectRequest(fields))));
-    return this.greeting();
+    return this.send(connectFrame(fields)).greeting();
   }
 
   /** The answer to `connect`, if it has arrived. */
   greeting(): RecordOf<typeof ConnectResponse> | null {
-    this.#decode();
-    const bytes = this.#greeted ? undefined : this.#frames.shift();
-    if (bytes === undefined) return null;
+    const bytes = this.#greeted ? null : this.#nextFrame();
+    if (bytes === null) return null;
     this.#greeted = true;
     const response = ConnectResponse.read(new JuteReader(bytes));
     this.sessionId = response.sessionId;
     return response;
   }
 
-  /** Sends one request and returns all replies and events up to the end of the turn. */
-  ask(type: number, write: (writer: JuteWriter) => void = () => {}, xid = this.#nextXid++): Reply[] {
-    this.send(request(xid, type, write));
-    return this.replies();
+  /** Sends one request, and returns the replies and events that arrive at once. */
+  ask(type: number, write?: RawRequest[1], xid = this.nextXid++): Reply[] {
+    return this.send(request(xid, type, write)).replies();
   }
 
   /** Like `ask`, for a request that is answered by exactly one frame. */
-  one(type: number, write: (writer: JuteWriter) => void = () => {}, xid = this.#nextXid++): Reply {
+  one(type: number, write?: RawRequest[1], xid = this.nextXid++): Reply {
     const replies = this.ask(type, write, xid);
     assert(replies.length === 1, `One reply to ${type}, not ${replies.length}.`);
     return replies[0] as Reply;
   }
 
-  /** Complete frames since the last call. */
+  /** Sends requests with consecutive xids in one chunk. */
+  pipeline(requests: readonly RawRequest[], firstXid = this.nextXid): this {
+    this.nextXid = firstXid + requests.length;
+    return this.send(Buffer.concat(requests.map(([type, write], at) => request(firstXid + at, type, write))));
+  }
+
+  /** Sends the same request several times, in chunks of about 64 KB. Its bytes are encoded once. */
+  repeat(times: number, [type, write]: RawRequest): void {
+    const bytes = request(0, type, write);
+    const atOnce = Math.ceil(CHUNK_BYTES / bytes.length);
+    for (let left = times; left > 0; left -= atOnce) {
+      const chunk = Buffer.alloc(bytes.length * Math.min(left, atOnce), bytes);
+      for (let at = 4; at < chunk.length; at += bytes.length) chunk.writeInt32BE(this.nextXid++, at);
+      this.send(chunk);
+    }
+  }
+
+  /** Complete frames since the last call, without their lengths. */
   frames(): Buffer[] {
-    this.#decode();
-    const frames = this.#frames;
-    this.#frames = [];
+    const frames: Buffer[] = [];
+    for (let next = this.#nextFrame(); next !== null; next = this.#nextFrame()) frames.push(next);
     return frames;
   }
 
   /** Replies and events since the last call. */
   replies(): Reply[] {
     this.greeting();
-    return this.frames().map((bytes) => {
-      const reader = new JuteReader(bytes);
-      return { xid: reader.int(), zxid: reader.long(), err: reader.int(), body: reader.rest() };
-    });
+    return this.frames().map(replyIn);
   }
 
-  #decode(): void {
+  #nextFrame(): Buffer | null {
     const decoder = this.#decoder;
-    for (const bytes of this.received) decoder.push(bytes);
-    this.received = [];
-    while (decoder.next()) this.#frames.push(Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end)));
-  }
-
-  /** The client closes the connection. */
-  hangUp(): void {
-    const effects: Effects = [];
-    this.closed = true;
-    this.server.service.closed(this.socket, effects);
-    this.server.perform(effects);
-    this.server.endTurn();
-  }
-
-  /** Everything written so far has been sent. */
-  drain(): void {
-    this.drainAsked = false;
-    const effects: Effects = [];
-    this.server.service.drained(this.socket, effects);
-    this.server.perform(effects);
-    this.server.endTurn();
-  }
-
-  perform(effect: Effect): void {
-    switch (effect.type) {
-      case "socket.write":
-        assert(!this.closed, "Nothing is written to a closed socket.");
-        this.received.push(effect.bytes);
-        return;
-      case "socket.drain":
-        this.drainAsked = true;
-        return;
-      case "socket.pause":
-        this.paused = true;
-        return;
-      case "socket.resume":
-        this.paused = false;
-        return;
-      case "socket.close":
-      case "socket.destroy":
-        this.closed = true;
-        this.server.service.closed(this.socket, []);
-    }
+    if (this.received.length > 0) for (const bytes of this.received.splice(0)) decoder.push(bytes);
+    if (decoder.next()) return decoder.bytes.subarray(decoder.start, decoder.end);
+    // Otherwise each of thousands of idle connections would keep its last chunk in memory.
+    if (decoder.pending === 0) decoder.keep();
+    return null;
   }
 }
 
-export function frame(write: (writer: JuteWriter) => void): Buffer {
-  const writer = new JuteWriter();
-  writer.int(0);
-  write(writer);
-  writer.patchInt(0, writer.offset - 4);
-  return writer.take();
+export function replyIn(bytes: Buffer): Reply {
+  const reader = new JuteReader(bytes);
+  return { xid: reader.int(), zxid: reader.long(), err: reader.int(), body: reader.rest() };
 }
 
-export function request(xid: number, type: number, write: (writer: JuteWriter) => void = () => {}): Buffer {
+export function request(xid: number, type: number, write?: (writer: JuteWriter) => void): Buffer {
   return frame((writer) => {
     writer.int(xid);
     writer.int(type);
-    write(writer);
+    write?.(writer);
   });
 }
 
-/** `passwd`: default is the correct one. */
-export function connectRequest(fields: ConnectFields): RecordOf<typeof ConnectRequest> {
-  const sessionId = (fields.sessionId ?? 0n) as SessionId;
-  const passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId);
-  return {
-    protocolVersion: 0,
-    lastZxidSeen: ZERO_ZXID,
-    timeOut: 10_000,
-    passwd,
-    readOnly: false,
-    ...fields,
-    sessionId,
-  };
+/** Written field by field, because the record of production refuses a zxid beyond 2^53. */
+export function connectFrame(fields: ConnectFields = {}): Buffer {
+  const { lastZxidSeen = 0, timeOut = 10_000, sessionId = 0n, readOnly = false } = fields;
+  const { passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId as SessionId) } = fields;
+  return frame((writer) => {
+    writer.int(0);
+    writer.int64(BigInt(lastZxidSeen));
+    writer.int(timeOut);
+    writer.int64(sessionId);
+    writer.buffer(passwd);
+    if (readOnly !== null) writer.bool(readOnly);
+  });
 }

@@ -5,7 +5,7 @@
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Report } from "../../common/io/environment.ts";
-import type { Effects } from "../../common/io/inputs-and-effects.ts";
+import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../common/protocol/txn.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
@@ -87,7 +87,7 @@ export class StandaloneServer implements Upstream {
   readonly entries: Buffer[] = [];
   #waiting: Waiting[] = [];
   #nextSocket = 1;
-  readonly #clients = new Map<number, RawClient>();
+  readonly #clients = new Map<number, StandaloneClient>();
 
   constructor(config: Partial<ServingConfig> = {}, audit: Audit | null = null) {
     const full = { ...CONFIG, ...config };
@@ -188,10 +188,10 @@ export class StandaloneServer implements Upstream {
   // ---- sockets
 
   /** A new connection that has not sent anything. */
-  accept(host = "127.0.0.1"): RawClient {
+  accept(host = "127.0.0.1"): StandaloneClient {
     const socket = this.#nextSocket;
     this.#nextSocket += 2;
-    const client = new RawClient(this, socket);
+    const client = new StandaloneClient(this, socket);
     this.#clients.set(socket, client);
     const effects: Effects = [];
     this.service.accepted(socket, { host, port: 50_000 + socket }, null, effects);
@@ -200,10 +200,18 @@ export class StandaloneServer implements Upstream {
   }
 
   /** A client with an established session. */
-  connect(timeOut = 10_000): RawClient {
+  connect(timeOut = 10_000): StandaloneClient {
     const client = this.accept();
     client.connect({ timeOut });
     return client;
+  }
+
+  /** Passes an input to the service and ends the turn. */
+  turn(input: (effects: Effects) => void): void {
+    const effects: Effects = [];
+    input(effects);
+    this.perform(effects);
+    this.endTurn();
   }
 
   endTurn(): void {
@@ -214,5 +222,60 @@ export class StandaloneServer implements Upstream {
 
   perform(effects: Effects): void {
     for (const effect of effects) if ("socket" in effect) this.#clients.get(effect.socket)?.perform(effect);
+  }
+}
+
+/** The raw client at a socket of this server: each of its actions is a turn of the server. */
+export class StandaloneClient extends RawClient {
+  readonly server: StandaloneServer;
+  readonly socket: number;
+  paused = false;
+  drainAsked = false;
+
+  constructor(server: StandaloneServer, socket: number) {
+    super((bytes) =>
+      server.turn((effects) => {
+        const lent = Buffer.from(bytes);
+        server.service.data(socket, lent, effects);
+        // Finds code that keeps the memory without copying it.
+        lent.fill(0xa5);
+      }),
+    );
+    this.server = server;
+    this.socket = socket;
+  }
+
+  /** The client closes the connection. */
+  hangUp(): void {
+    this.closed = true;
+    this.server.turn((effects) => this.server.service.closed(this.socket, effects));
+  }
+
+  /** Everything written so far has been sent. */
+  drain(): void {
+    this.drainAsked = false;
+    this.server.turn((effects) => this.server.service.drained(this.socket, effects));
+  }
+
+  perform(effect: Effect): void {
+    switch (effect.type) {
+      case "socket.write":
+        assert(!this.closed, "Nothing is written to a closed socket.");
+        this.received.push(effect.bytes);
+        return;
+      case "socket.drain":
+        this.drainAsked = true;
+        return;
+      case "socket.pause":
+        this.paused = true;
+        return;
+      case "socket.resume":
+        this.paused = false;
+        return;
+      case "socket.close":
+      case "socket.destroy":
+        this.closed = true;
+        this.server.service.closed(this.socket, []);
+    }
   }
 }

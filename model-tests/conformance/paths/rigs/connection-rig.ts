@@ -7,8 +7,9 @@ import type { ServerConnectionEvent } from "../../../../spec/connection/server-c
 import type { SessionId } from "../../../../spec/vocabulary.ts";
 import { connectionTable, isServed } from "../../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../../src/server/requests/connection/connections.ts";
-import { type RawClient, request } from "../../../../src/testing/support/raw-client.ts";
+import { request } from "../../../../src/testing/support/raw-client.ts";
 import * as op from "../../../../src/testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../../src/testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
@@ -39,7 +40,7 @@ export interface ConnectionVariant {
 export class ConnectionRig extends RecordingRig {
   readonly timers = null;
   readonly #server: QuietServer;
-  readonly #client: RawClient;
+  readonly #client: StandaloneClient;
   readonly #socket: number;
   readonly #returns: boolean;
   readonly #enforced: boolean;

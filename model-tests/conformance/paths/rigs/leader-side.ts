@@ -4,7 +4,8 @@ import { type Epoch, MAX_COUNTER, makeZxid, NO_ZXID, type ServerId, type Zxid } 
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { ConnectRequest, LearnerInfo } from "../../../../src/common/protocol/records.ts";
+import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
+import { connectFrame } from "../../../../src/testing/support/raw-client.ts";
 import { type IsolatedServer, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
@@ -21,7 +22,6 @@ interface Learner {
 
 const MOST_SLICES = 20;
 const FULL_TICK = 2;
-const NO_SESSION = 0n;
 
 export class LeaderSide {
   readonly #world: IsolatedServer;
@@ -231,18 +231,7 @@ export class LeaderSide {
     const isWritten = () => world.underWay.some((effect) => effect.type === "disk.write" && effect.area === "log");
     if (isWritten()) return true;
     this.#client = world.accept("client");
-    const writer = new JuteWriter(64);
-    writer.int(0);
-    ConnectRequest.write(writer, {
-      protocolVersion: 0,
-      lastZxidSeen: 0 as Zxid,
-      timeOut: 10_000,
-      sessionId: NO_SESSION as never,
-      passwd: Buffer.alloc(16),
-      readOnly: false,
-    });
-    writer.patchInt(0, writer.offset - 4);
-    world.data(this.#client, writer.take());
+    world.data(this.#client, connectFrame());
     return isWritten();
   }
 

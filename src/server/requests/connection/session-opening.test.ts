@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { frame } from "../../../client/connection/request.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { ConnectRequest } from "../../../common/protocol/records.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
 import { decodeTxn, MOVE_CXID } from "../../../common/protocol/txn.ts";
-import { connectRequest, frame, request } from "../../../testing/support/raw-client.ts";
+import { connectFrame, request } from "../../../testing/support/raw-client.ts";
 import { closeSession, create, getData, ping } from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
@@ -38,16 +38,7 @@ test("clients before 3.4 send no readOnly byte and receive none: 36 bytes instea
   old.send(frame((w) => w.raw(Buffer.alloc(0))));
   const bytes = (readOnly: boolean | null): number | undefined => {
     const client = server.accept();
-    client.send(
-      frame((w) => {
-        w.int(0);
-        w.long(0);
-        w.int(10_000);
-        w.long(0);
-        w.buffer(ZEROS);
-        if (readOnly !== null) w.bool(readOnly);
-      }),
-    );
+    client.send(connectFrame({ readOnly }));
     return client.frames()[0]?.length;
   };
   expect(bytes(null)).toBe(36);
@@ -78,15 +69,7 @@ test("a client that has seen a later zxid than this server is disconnected witho
 test("a zxid that is not a safe integer counts as later", () => {
   const server = new StandaloneServer();
   const client = server.accept();
-  client.send(
-    frame((w) => {
-      w.int(0);
-      w.int64(0x7fffffffffffffffn);
-      w.int(10_000);
-      w.int64(0n);
-      w.buffer(ZEROS);
-    }),
-  );
+  client.send(connectFrame({ lastZxidSeen: 0x7fffffffffffffffn, readOnly: null }));
   expect(client.frames()).toEqual([]);
   expect(client.closed).toBe(true);
 });
@@ -191,19 +174,7 @@ test("requests sent together with the ConnectRequest are answered after the sess
   const server = new StandaloneServer();
   server.immediate = false;
   const client = server.accept();
-  client.send(
-    Buffer.concat([
-      frame((w) => {
-        w.int(0);
-        w.long(0);
-        w.int(10_000);
-        w.long(0);
-        w.buffer(ZEROS);
-        w.bool(false);
-      }),
-      Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11]),
-    ]),
-  );
+  client.send(Buffer.concat([connectFrame(), Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11])]));
   expect(client.received).toEqual([]);
   expect(client.paused).toBe(true);
   server.commit();
@@ -310,8 +281,7 @@ test("a write behind a ConnectRequest is refused if the session already has a co
   const { sessionId } = server.connect();
   const abandoned = server.accept();
   server.accept().connect({ sessionId });
-  const greeting = frame((writer) => ConnectRequest.write(writer, connectRequest({ sessionId })));
-  abandoned.send(Buffer.concat([greeting, request(1, ...create("/old"))]));
+  abandoned.send(Buffer.concat([connectFrame({ sessionId }), request(1, ...create("/old"))]));
   expect([abandoned.replies().at(-1), abandoned.closed]).toMatchObject([{ err: ErrorCode.CONNECTIONLOSS }, true]);
 });
 

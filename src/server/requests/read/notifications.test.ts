@@ -1,13 +1,18 @@
 import { expect, test } from "vitest";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
-import { type RawClient, request } from "../../../testing/support/raw-client.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const PATH = `/${"x".repeat(500)}`;
 
 /** Clients that watch PATH and have not received their last answer yet. */
-function withSlowWatchers(count: number): { server: StandaloneServer; writer: RawClient; watchers: RawClient[] } {
+function withSlowWatchers(count: number): {
+  server: StandaloneServer;
+  writer: StandaloneClient;
+  watchers: StandaloneClient[];
+} {
   const server = new StandaloneServer();
   const writer = server.connect();
   writer.one(...op.create(PATH));
@@ -21,7 +26,7 @@ function withSlowWatchers(count: number): { server: StandaloneServer; writer: Ra
   return { server, writer, watchers };
 }
 
-function change(writer: RawClient, times: number): void {
+function change(writer: StandaloneClient, times: number): void {
   writer.send(Buffer.concat(Array.from({ length: times }, (_, at) => request(at + 1, ...op.setData(PATH, "")))));
   while (writer.paused) writer.server.endTurn();
 }
@@ -38,7 +43,7 @@ test("clients that do not read share the memory of their events", () => {
 
 test("a client that does not read gets events and answers in their order", () => {
   const { writer, watchers } = withSlowWatchers(2);
-  const [watcher] = watchers as [RawClient, RawClient];
+  const [watcher] = watchers as [StandaloneClient, StandaloneClient];
   const requests = Array.from({ length: 30 }, (_, at) => request(at + 1, ...op.setData(PATH, "")));
   watcher.send(Buffer.concat(requests));
   change(writer, 3);
@@ -48,7 +53,7 @@ test("a client that does not read gets events and answers in their order", () =>
 
 test("a few events for a client that does not read do not keep the memory of many", () => {
   const { writer, watchers } = withSlowWatchers(1);
-  const [watcher] = watchers as [RawClient];
+  const [watcher] = watchers as [StandaloneClient];
   change(writer, 3);
   const bytes = watcher.received.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
   expect(bytes).toBeLessThan(10_000);

@@ -14,14 +14,15 @@ import {
   WhoAmIResponse,
 } from "../../../common/protocol/records.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
-import type { RawClient, Reply } from "../../../testing/support/raw-client.ts";
+import type { Reply } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const reader = (reply: Reply): JuteReader => new JuteReader(reply.body);
 
-function stage(): { server: StandaloneServer; client: RawClient } {
+function stage(): { server: StandaloneServer; client: StandaloneClient } {
   const server = new StandaloneServer();
   const client = server.connect();
   const made = [

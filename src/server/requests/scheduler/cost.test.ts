@@ -3,18 +3,23 @@ import { describe, expect, test } from "vitest";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
-import { type RawClient, request } from "../../../testing/support/raw-client.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const MIB = 2 ** 20;
 
 /** Sends requests numbered from 1 in one chunk, without waiting for replies. */
-function flood(client: RawClient, count: number, [type, write]: op.RawRequest): void {
-  client.send(Buffer.concat(Array.from({ length: count }, (_, at) => request(at + 1, type, write))));
+function flood(client: StandaloneClient, count: number, request: op.RawRequest): void {
+  client.pipeline(Array(count).fill(request), 1);
 }
 
-function withEphemerals(count: number): { server: StandaloneServer; greedy: RawClient; witness: RawClient } {
+function withEphemerals(count: number): {
+  server: StandaloneServer;
+  greedy: StandaloneClient;
+  witness: StandaloneClient;
+} {
   const server = new StandaloneServer();
   const [greedy, witness] = [server.connect(), server.connect()];
   const ops = Array.from({ length: count }, (_, i) => op.create(`/e${i}`, { flags: 1 }));

@@ -8,9 +8,8 @@ import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "../connection/client-connectio
 const KB = 1024;
 
 /** Sends requests in one chunk, without waiting for replies. */
-function flood(client: RawClient, count: number, [type, write]: op.RawRequest): void {
-  const frames = Array.from({ length: count }, (_, at) => request(at + 1, type, write));
-  client.send(Buffer.concat(frames));
+function flood(client: RawClient, count: number, request: op.RawRequest): void {
+  client.pipeline(Array(count).fill(request), 1);
 }
 
 function takeBytes(client: RawClient): number {

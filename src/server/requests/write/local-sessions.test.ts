@@ -2,14 +2,15 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
-import { type RawClient, request } from "../../../testing/support/raw-client.ts";
+import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 
 /** Continues the session on a new connection. */
-function back(server: StandaloneServer, { sessionId }: RawClient): RawClient {
+function back(server: StandaloneServer, { sessionId }: StandaloneClient): StandaloneClient {
   const client = server.accept();
   client.connect({ sessionId, passwd: sessionPassword(sessionId), timeOut: 4000 });
   return client;

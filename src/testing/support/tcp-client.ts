@@ -1,0 +1,130 @@
+/** The raw client on a connection to a local port. */
+
+import { connect, type Socket } from "node:net";
+import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
+import { type ConnectFields, RawClient, type Reply, request } from "./raw-client.ts";
+import type { RawRequest } from "./raw-requests.ts";
+
+const PING = request(Xid.ping, OpCode.ping);
+
+export interface SessionOptions extends ConnectFields {
+  readonly port: number;
+  /** Time limit for the handshake; default: none. */
+  readonly patienceMs?: number;
+  /** One address has only 28,000 ports; the loopback network has 16 million addresses. */
+  readonly localAddress?: string;
+}
+
+export class TcpClient extends RawClient {
+  /** After `openSession`, all frames go to these two. Replies to pings are dropped. */
+  onReply: (reply: Reply) => void = () => {};
+  onNotification: () => void = () => {};
+  /** Called when the connection is lost; not after `close` or `drop`. */
+  onLost: () => void = () => {};
+  /** The password of the session; null before `openSession`. */
+  passwd: Buffer | null = null;
+  readonly socket: Socket;
+  readonly #waiting = new Set<() => void>();
+  #answered = 0;
+
+  constructor(port: number, localAddress?: string) {
+    const socket = connect({ host: "127.0.0.1", port, noDelay: true, ...(localAddress && { localAddress }) });
+    super((bytes) => void socket.write(bytes));
+    this.socket = socket;
+    socket.on("error", () => {});
+    socket.on("data", (chunk) => {
+      this.received.push(chunk);
+      if (this.passwd !== null) this.#dispatch();
+      for (const check of this.#waiting) check();
+    });
+    socket.on("close", () => {
+      this.closed = true;
+      this.onLost();
+      for (const check of this.#waiting) check();
+    });
+  }
+
+  /** @throws Error if the server cannot be reached, does not answer, or refuses the session */
+  static async open({ port, localAddress, patienceMs, ...fields }: SessionOptions): Promise<TcpClient> {
+    const client = new TcpClient(port, localAddress);
+    if (await client.openSession(fields, patienceMs)) return client;
+    client.drop();
+    throw new Error(`No session at port ${port}`);
+  }
+
+  /** Returns whether the server has granted the session. */
+  async openSession(fields: ConnectFields = {}, patienceMs?: number): Promise<boolean> {
+    this.connect(fields);
+    await this.until(() => {
+      const greeting = this.greeting();
+      // Copied, because a view would keep the whole chunk in memory.
+      if (greeting !== null && greeting.timeOut > 0) this.passwd = Buffer.from(greeting.passwd ?? []);
+      return greeting !== null;
+    }, patienceMs);
+    return this.passwd !== null;
+  }
+
+  /** Resolves when the condition holds, the connection is closed, or the time is over. */
+  until(condition: () => boolean, patienceMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(check);
+        resolve();
+      };
+      const check = (): void => {
+        if (condition() || this.closed) end();
+      };
+      const timer = patienceMs === undefined ? undefined : setTimeout(end, patienceMs);
+      this.#waiting.add(check);
+      check();
+    });
+  }
+
+  /** Waits until at most `left` requests of `pipeline` and `repeat` are unanswered. */
+  answered(left = 0): Promise<void> {
+    const count = this.nextXid - 1 - left;
+    return this.until(() => this.#answered >= count);
+  }
+
+  /** Sends requests and waits for their answers. */
+  call(requests: readonly RawRequest[]): Promise<void> {
+    return this.pipeline(requests).answered();
+  }
+
+  ping(): void {
+    this.send(PING);
+  }
+
+  /** Ends the session and the connection. */
+  close(): Promise<void> {
+    this.onLost = () => {};
+    this.socket.end(request(0, OpCode.closeSession));
+    return this.until(() => false);
+  }
+
+  /** Ends only the connection. */
+  drop(): void {
+    this.onLost = () => {};
+    this.socket.destroy();
+  }
+
+  #dispatch(): void {
+    for (const reply of this.replies()) {
+      if (reply.xid === Xid.notification) this.onNotification();
+      else if (reply.xid !== Xid.ping) {
+        this.#answered++;
+        this.onReply(reply);
+      }
+    }
+  }
+}
+
+/** Sends bytes and returns all that arrives until the server closes the connection; null if it does not in time. */
+export async function exchange(port: number, chunks: readonly Buffer[], patienceMs = 3000): Promise<Buffer | null> {
+  const client = new TcpClient(port);
+  for (const chunk of chunks) client.send(chunk);
+  await client.until(() => false, patienceMs);
+  client.drop();
+  return client.closed ? Buffer.concat(client.received) : null;
+}
