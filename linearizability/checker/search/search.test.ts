@@ -8,7 +8,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { LegalWorld } from "../self-test/legal-world.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
-import { Stage } from "../self-test/simulated-ensemble.ts";
+import { Stage } from "../self-test/stage.ts";
 import type { Entry } from "./problem.ts";
 import { checkBySearch } from "./search.ts";
 import { Search } from "./wgl.ts";

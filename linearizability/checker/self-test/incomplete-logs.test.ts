@@ -14,7 +14,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { readServerLogs, type ServerLog, serverLogOf } from "../witness/server-log.ts";
 import { create } from "./requests.ts";
-import { type Asking, Stage } from "./simulated-ensemble.ts";
+import { type Asking, Stage } from "./stage.ts";
 import { logOf } from "./txns.ts";
 
 const EPOCH = 2 ** 32;

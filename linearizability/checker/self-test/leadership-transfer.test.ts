@@ -8,7 +8,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { serverLogOf } from "../witness/server-log.ts";
 import { create } from "./requests.ts";
-import { Stage } from "./simulated-ensemble.ts";
+import { Stage } from "./stage.ts";
 import { logOf } from "./txns.ts";
 
 test.each<readonly [string, TxnBody, string]>([

@@ -1,6 +1,6 @@
 /**
  * Histories as short scripts, each of which defines a valid history and an invalid one ("bad twin"). The lines are
- * executed in order by simulated-ensemble.ts, which computes all answers; only the errors are written explicitly:
+ * executed in order by stage.ts, which computes all answers; only the errors are written explicitly:
  *
  *     1 create /a 0            client 1 sends a request and is answered
  *     1 set /a x as w          … and this write is called w
@@ -19,7 +19,7 @@ import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/f
 import type { ServerLog } from "../witness/server-log.ts";
 import { statRecord } from "./legal-client.ts";
 import { type Asked, create } from "./requests.ts";
-import { type Asking, Stage } from "./simulated-ensemble.ts";
+import { type Asking, Stage } from "./stage.ts";
 import { tamperedLogs } from "./tamper.ts";
 
 export type Twin = "legal" | "bad";

@@ -6,7 +6,7 @@ import { makeZxid } from "../../../spec/vocabulary.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line } from "../../history/format.ts";
 import { type Asked, create, writeOfAsked } from "./requests.ts";
-import { type Actor, type Asking, Stage } from "./simulated-ensemble.ts";
+import { type Actor, type Asking, Stage } from "./stage.ts";
 
 export interface SmallHistory {
   readonly lines: readonly Line[];

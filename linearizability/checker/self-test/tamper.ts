@@ -19,7 +19,7 @@ import { makeTxn, type Txn, type TxnBody } from "../../../src/common/protocol/tx
 import { Database } from "../../../src/server/tree/database.ts";
 import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
-import { STARTED_AT, type Stage } from "./simulated-ensemble.ts";
+import { STARTED_AT, type Stage } from "./stage.ts";
 import { logOf } from "./txns.ts";
 
 const STRANGER = 0x0500000000000001n as SessionId;

@@ -5,7 +5,7 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { type Asked, create } from "../self-test/requests.ts";
-import { Stage } from "../self-test/simulated-ensemble.ts";
+import { Stage } from "../self-test/stage.ts";
 import { logOf } from "../self-test/txns.ts";
 import { serverLogOf } from "./server-log.ts";
 import { checkByWitness } from "./witness.ts";
