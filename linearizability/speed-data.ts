@@ -2,8 +2,7 @@
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { LegalWorld } from "./checker/self-test/legal-world.ts";
-import { everything, registerMix } from "./checker/self-test/mixes.ts";
-import type { Mix } from "./checker/self-test/requests.ts";
+import { everything, type Mix, registerMix } from "./checker/self-test/mixes.ts";
 import { logOf } from "./checker/self-test/txns.ts";
 import { HISTORY_FILE, HISTORY_FORMAT, HISTORY_VERSION, MANIFEST_FILE, type RunManifest } from "./history/format.ts";
 

@@ -1,16 +1,14 @@
 /**
- * A small simulated ensemble that obeys all rules, with clients: the source of valid histories. Servers lag behind the
- * leader, clients have several operations in progress, connections break, and sessions expire. Everything depends on
- * one seed.
+ * The generator of valid histories: random clients on a stage. Servers lag behind the leader, clients have several
+ * operations in progress, connections break, and sessions expire. Everything depends on one seed.
  */
-import { type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
-import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
+import { type Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { Random } from "../../../src/testing/random.ts";
-import { HISTORY_FORMAT, HISTORY_VERSION, type Line } from "../../history/format.ts";
-import { LegalClient, type Pending } from "./legal-client.ts";
-import { type Asked, askAnything, type Mix } from "./requests.ts";
-import { txnOf } from "./txns.ts";
+import type { Line, StatRecord } from "../../history/format.ts";
+import { askAnything, type Knowledge, type Mix } from "./mixes.ts";
+import { type Asked, writeOfAsked } from "./requests.ts";
+import { type Actor, type Answer, type Asking, Stage, zxidAfter } from "./stage.ts";
 
 export interface WorldOptions {
   readonly seed: number;
@@ -26,196 +24,283 @@ export interface WorldOptions {
   readonly expires?: number;
   /** Whether every client ends with a sync and reads. */
   readonly finalReads?: boolean;
+  /** A fault, with which the history may be invalid: reads and syncs see the tree of up to three txns earlier. */
+  readonly careless?: boolean;
 }
 
-export interface LegalServer {
+const DEFAULTS = { servers: 3, procs: 3, pipeline: 2, breaks: 0, expires: 0, finalReads: false, careless: false };
+
+interface Server {
   readonly id: number;
   readonly tree: ZnodeTree;
   /** Number of txns it has applied. */
   applied: number;
 }
 
-interface Committed {
-  readonly txn: Txn;
-  readonly write: Write;
-  readonly stamp: Stamp;
-}
-
-const STARTED_AT = 1_700_000_000_000;
-const TIMEOUT_MS = 6000;
-const EPOCH = 1;
-
 export class LegalWorld {
-  readonly random: Random;
-  readonly mix: Mix;
-  readonly servers: readonly LegalServer[];
-  readonly committed: Committed[] = [];
   readonly #options: Required<WorldOptions>;
-  readonly #leader = new ZnodeTree();
-  readonly #clients: LegalClient[];
-  readonly #emit: (line: Line) => void;
-  #t = 0;
-  #lines = 0;
-  #ids = 0;
-  #sessions = 0;
-  #counter = 0;
-  #faults = 0;
+  readonly #random: Random;
+  readonly #stage: Stage;
+  readonly #servers: readonly Server[];
+  readonly #clients: readonly Client[];
 
   /** Passes each line to `emit` at once, so that a million of them need not be kept. */
   constructor(options: WorldOptions, emit: (line: Line) => void) {
-    const defaults = { servers: 3, procs: 3, pipeline: 2, breaks: 0, expires: 0, finalReads: false };
-    this.#options = { ...defaults, ...options };
-    this.random = new Random(options.seed);
-    this.mix = options.mix;
-    this.#emit = emit;
-    this.servers = Array.from({ length: this.#options.servers }, (_, i) => {
-      return { id: i + 1, tree: new ZnodeTree(), applied: 0 };
-    });
-    this.#clients = Array.from({ length: this.#options.procs }, (_, proc) => new LegalClient(this, proc + 1));
-    this.line({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: STARTED_AT });
+    this.#options = { ...DEFAULTS, ...options };
+    const { seed, servers, procs, careless } = this.#options;
+    const random = new Random(seed);
+    const stage = new Stage({ emit, lineUs: () => 1 + random.below(20) });
+    const staleness = () => (careless ? random.below(4) : 0);
+    this.#random = random;
+    this.#stage = stage;
+    this.#servers = Array.from({ length: servers }, (_, i) => ({ id: i + 1, tree: new ZnodeTree(), applied: 0 }));
+    this.#clients = Array.from({ length: procs }, (_, i) => new Client(stage, stage.actor(i + 1), staleness));
+  }
+
+  get txns(): readonly Txn[] {
+    return this.#stage.txns;
   }
 
   /** Lets clients request this many operations, in addition to the preparation. */
   run(operations: number): void {
-    const { random } = this;
-    const { breaks, expires, pipeline } = this.#options;
-    for (const client of this.#clients) client.connect(random.pick(this.servers));
-    this.#prepare();
-    for (let asked = 0; asked < operations; ) {
+    const random = this.#random;
+    const { mix, breaks, expires, pipeline, finalReads } = this.#options;
+    for (const client of this.#clients) this.#connect(client, random.pick(this.#servers));
+    for (const asked of mix.prepare) this.#complete(this.#clients[0]!, [asked]);
+    for (let asked = 0; asked < operations || this.#clients.some(({ underway }) => underway > 0); ) {
       const client = random.pick(this.#clients);
-      if (!client.connected) {
-        this.#bringBack(client, expires);
-      } else if (random.chance(breaks)) {
-        client.disconnect();
-      } else if (client.underway < pipeline && random.chance(0.4)) {
-        client.ask(askAnything(random, this.mix, client));
+      if (client.server === null) this.#bringBack(client, expires);
+      else if (random.chance(breaks)) client.disconnect(random);
+      else if (asked < operations && client.underway < pipeline && random.chance(0.4)) {
         asked++;
-      } else {
-        this.#move(client);
-      }
+        if (client.planned.length === 0) client.planned = askAnything(random, mix, client, String(asked));
+        client.ask(client.planned.shift()!);
+      } else this.#move(client);
     }
-    for (const client of this.#clients) if (!client.connected) this.#bringBack(client, 0);
-    this.settle();
-    if (this.#options.finalReads) this.#finalReads();
-    this.line({ kind: "end", t: this.tick(), lines: this.#lines + 1 });
-  }
-
-  /** Completes everything that is in progress. */
-  settle(): void {
-    for (let idle = 0; idle < 2; ) {
-      const before = this.#lines + this.#progress();
-      for (const client of this.#clients) client.serve();
-      for (const server of this.servers) while (this.apply(server)) for (const client of this.#clients) client.serve();
-      for (const client of this.#clients) while (client.receive());
-      idle = this.#lines + this.#progress() === before ? idle + 1 : 0;
+    for (const client of this.#clients) while (client.server === null) this.#bringBack(client, 0);
+    for (const server of this.#servers) while (this.#apply(server));
+    for (const client of this.#clients) while (client.receive());
+    if (finalReads) {
+      this.#stage.line({ kind: "phase", t: this.#stage.now, phase: "final" });
+      const reads: Asked[] = [{ op: "sync", args: { path: "/" } }, ...(mix.final ?? [])];
+      for (const client of this.#clients) this.#complete(client, reads);
     }
+    this.#stage.end();
   }
 
-  line(line: Line): void {
-    this.#lines++;
-    this.#emit(line);
-  }
-
-  fault(nemesis: string, detail: string): void {
-    const fault = `f${++this.#faults}`;
-    this.line({ kind: "fault", t: this.tick(), fault, nemesis, action: "point", targets: [], detail });
-  }
-
-  /** Advances the clock a little. */
-  tick(): number {
-    this.#t += 1 + this.random.below(20);
-    return this.#t;
-  }
-
-  nextId(): number {
-    return ++this.#ids;
-  }
-
-  newSession(): SessionId {
-    const session = (0x0100000000000000n + BigInt(++this.#sessions)) as SessionId;
-    this.commit({ op: "createSession", timeoutMs: TIMEOUT_MS }, session, 0);
-    return session;
-  }
-
-  get timeoutMs(): number {
-    return TIMEOUT_MS;
-  }
-
-  get lastZxid(): number {
-    return this.committed.at(-1)?.stamp.zxid ?? 0;
-  }
-
-  /** The leader orders a write. */
-  commit(write: Write, session: SessionId, cxid: number): { readonly zxid: number; readonly outcome: Outcome } {
-    const zxid = makeZxid(EPOCH, ++this.#counter);
-    const stamp = { session, zxid, time: STARTED_AT + Math.floor(this.#t / 1000) };
-    const owned = write.op === "closeSession" ? this.#leader.ephemeralsOf(session) : [];
-    const outcome = this.#leader.write(write, stamp);
-    this.committed.push({ txn: txnOf(write, outcome, stamp, cxid, owned), write, stamp });
-    return { zxid, outcome };
-  }
-
-  /** The server applies the next txn, if there is one: events first, then the reply. */
-  apply(server: LegalServer): boolean {
-    const next = this.committed[server.applied];
-    if (next === undefined) return false;
-    const here = this.#clients.filter((client) => client.server === server);
-    for (const client of here) client.readBefore(next.stamp.zxid);
-    const outcome = server.tree.write(next.write, next.stamp);
-    server.applied++;
-    for (const client of here) client.applied(next.stamp.zxid, outcome, server.tree.changes);
-    return true;
-  }
-
-  zxidOf(server: LegalServer): number {
-    return server.applied === 0 ? 0 : this.committed[server.applied - 1]!.stamp.zxid;
-  }
-
-  get txns(): Txn[] {
-    return this.committed.map(({ txn }) => txn);
-  }
-
-  #progress(): number {
-    return this.servers.reduce((sum, { applied }) => sum + applied, 0);
-  }
-
-  #prepare(): void {
-    const [first] = this.#clients;
-    for (const asked of this.mix.prepare ?? []) {
-      first!.ask(asked);
-      this.settle();
-    }
-  }
-
-  #finalReads(): void {
-    this.line({ kind: "phase", t: this.tick(), phase: "final" });
-    for (const client of this.#clients) {
-      client.ask({ op: "sync", args: { path: "/" } });
-      for (const asked of this.mix.final ?? []) client.ask(asked);
-      this.settle();
-    }
+  #complete(client: Client, requests: readonly Asked[]): void {
+    for (const asked of requests) client.ask(asked);
+    while (client.underway > 0) this.#move(client);
   }
 
   /** One step of a client's connection: the server takes a request, applies a txn, or a message arrives. */
-  #move(client: LegalClient): void {
-    const roll = this.random.below(3);
-    if (roll === 0) client.serve();
-    else if (roll === 1) this.apply(client.server!);
+  #move(client: Client): void {
+    const roll = this.#random.below(5);
+    // Applying is the rarest step, so that servers lag.
+    if (roll === 0) this.#apply(client.server!);
+    else if (roll < 3) client.serve();
     else client.receive();
   }
 
-  #bringBack(client: LegalClient, expires: number): void {
-    const { random } = this;
-    client.lateWrite();
+  /** The server applies the next txn, if there is one. */
+  #apply(server: Server): boolean {
+    const next = this.#stage.writes[server.applied];
+    if (next === undefined) return false;
+    server.tree.write(next.write, next.stamp);
+    server.applied++;
+    for (const client of this.#clients) if (client.server === server) client.applied(server);
+    return true;
+  }
+
+  #bringBack(client: Client, expires: number): void {
+    const random = this.#random;
+    // The leader may receive writes of the broken connection until the client has reconnected.
+    const late = client.late.shift();
+    if (late !== undefined && client.sessionOpen && random.chance(0.7)) client.order(late);
+    else client.late = [];
     if (client.sessionOpen && random.chance(expires)) {
-      this.commit({ op: "closeSession" }, client.session, 0);
+      this.#stage.expire(client.actor);
       client.sessionOpen = false;
     }
     if (random.chance(0.5)) return;
-    const able = this.servers.filter((server) => this.zxidOf(server) >= client.lastZxid);
-    if (able.length > 0) client.connect(random.pick(able));
-    else this.apply(random.pick(this.servers));
+    const able = this.#servers.filter(({ applied }) => zxidAfter(applied) >= client.actor.lastZxid);
+    if (able.length > 0) this.#connect(client, random.pick(able));
+    else this.#apply(random.pick(this.#servers));
+  }
+
+  #connect(client: Client, server: Server): void {
+    if (!client.sessionOpen && client.actor.session !== 0n) this.#stage.told(client.actor);
+    this.#stage.connect(client.actor, server.id);
+    // A server applies the creation of a new session before it answers.
+    while (zxidAfter(server.applied) < client.actor.lastZxid) this.#apply(server);
+    client.connected(server);
   }
 }
 
-export type { Asked, Pending };
+/** A client, together with the server's side of its connection. */
+class Client implements Knowledge {
+  readonly actor: Actor;
+  readonly versions = new Map<string, number>();
+  queue: readonly string[] = [];
+  /** Operations that it asks for next. */
+  planned: Asked[] = [];
+  /** Writes of a broken connection that are still on their way to the leader. */
+  late: Asking[] = [];
+  sessionOpen = false;
+  server: Server | null = null;
+  readonly #stage: Stage;
+  readonly #staleness: () => number;
+  /** Requests that the server has not answered. */
+  #unanswered: Asking[] = [];
+  /** Replies and events in transit to the client. */
+  #inbox: (() => void)[] = [];
+  /** Watches on the server for this connection, and watches that the client knows it has set: "kind path". */
+  readonly #served = new Set<string>();
+  readonly #left = new Set<string>();
+
+  constructor(stage: Stage, actor: Actor, staleness: () => number) {
+    this.#stage = stage;
+    this.actor = actor;
+    this.#staleness = staleness;
+  }
+
+  get underway(): number {
+    return this.actor.waiting.length;
+  }
+
+  ask(asked: Asked): void {
+    this.#unanswered.push(this.#stage.ask(this.actor, asked));
+  }
+
+  // ---- the connection
+
+  /** Sets the watches again. The server reports the changes that they have missed. */
+  connected(server: Server): void {
+    if (!this.sessionOpen) this.#left.clear();
+    this.sessionOpen = true;
+    this.server = server;
+    this.late = [];
+    for (const watch of this.#left) {
+      const [kind, path] = watch.split(" ") as [string, string];
+      const node = server.tree.nodes.get(path);
+      if ((kind === "data" || kind === "child") && node === undefined) this.#event("deleted", path, -1);
+      else if (kind === "data" && node!.mzxid > this.actor.lastZxid) this.#event("dataChanged", path, -1);
+      else if (kind === "exist" && node !== undefined) this.#event("created", path, -1);
+      else if (kind === "child" && node!.pzxid > this.actor.lastZxid) this.#event("childrenChanged", path, -1);
+      else this.#served.add(`${kind === "exist" ? "data" : kind} ${path}`);
+    }
+  }
+
+  disconnect(random: Random): void {
+    for (let arrive = random.below(this.#inbox.length + 1); arrive > 0; arrive--) this.receive();
+    // One of those messages may have ended the session.
+    if (this.server === null) return;
+    const unsent = this.#unanswered.filter(({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null);
+    this.late = unsent.slice(0, random.below(unsent.length + 1));
+    this.#stage.lose(this.actor);
+    this.#stage.fault("cut", [], `The connection of p${this.actor.proc} breaks.`);
+    this.#disconnected();
+  }
+
+  #disconnected(): void {
+    this.#unanswered = [];
+    this.#inbox = [];
+    this.#served.clear();
+    this.planned = [];
+    this.server = null;
+  }
+
+  // ---- the server
+
+  /** Passes the next write or sync to the leader, after answering what it can. */
+  serve(): void {
+    this.#answer();
+    const next = this.#unanswered.find(({ zxid, asked }) => zxid === 0 && needsLeader(asked));
+    if (next !== undefined && this.sessionOpen) this.order(next);
+  }
+
+  order(asking: Asking): void {
+    this.#stage.order(asking);
+    if (asking.asked.op === "closeSession") this.sessionOpen = false;
+  }
+
+  /** The server has applied a txn: events come before the replies that waited for it. */
+  applied({ tree, applied }: Server): void {
+    for (const change of tree.changes)
+      if (this.#triggers(change)) this.#event(change.kind, change.path, zxidAfter(applied));
+    this.#answer();
+  }
+
+  /** Answers requests in their order, until one has to wait for a txn. */
+  #answer(): void {
+    const { tree, applied } = this.server!;
+    while (this.sessionOpen || this.#unanswered.some(({ asked }) => asked.op === "closeSession")) {
+      const [head] = this.#unanswered;
+      if (head === undefined || (needsLeader(head.asked) && (head.zxid === 0 || head.zxid > zxidAfter(applied))))
+        return;
+      this.#unanswered.shift();
+      const seen = Math.max(1, applied - this.#staleness());
+      const answer = this.#stage.answerAt(head, zxidAfter(seen), seen === applied ? tree : undefined);
+      const watch = watchOf(head.asked, answer);
+      if (watch !== null) this.#served.add(watch.replace(/^exist /, "data "));
+      this.#inbox.push(() => {
+        this.#stage.deliver(head, answer);
+        if (watch !== null) this.#left.add(watch);
+        this.#learn(head.asked, answer);
+      });
+    }
+  }
+
+  /** Whether the change fires a watch; uses up those that fire once. */
+  #triggers({ kind, path }: Change): boolean {
+    let fires = this.#served.has(`persistent ${path}`);
+    for (const used of firedBy(kind)) fires = this.#served.delete(`${used} ${path}`) || fires;
+    if (fires || kind === "childrenChanged") return fires;
+    for (let root = path; root !== ""; root = root.slice(0, root.lastIndexOf("/")))
+      if (this.#served.has(`persistentRecursive ${root}`)) return true;
+    return false;
+  }
+
+  // ---- messages to the client
+
+  /** The next message arrives. Returns false if there is none. */
+  receive(): boolean {
+    const message = this.#inbox.shift();
+    message?.();
+    return message !== undefined;
+  }
+
+  #event(type: Change["kind"], path: string, zxid: number): void {
+    this.#inbox.push(() => {
+      this.#stage.event(this.actor, type, path, zxid);
+      for (const used of firedBy(type)) this.#left.delete(`${used} ${path}`);
+    });
+  }
+
+  #learn({ op, args }: Asked, { res }: Answer): void {
+    const { path } = args as { path?: string };
+    const { stat, children } = (res ?? {}) as { stat?: StatRecord; children?: readonly string[] };
+    if (path !== undefined && stat !== undefined) this.versions.set(path, stat.version);
+    if (path === "/q" && children !== undefined) this.queue = children;
+    if (op === "closeSession") this.#disconnected();
+  }
+}
+
+function needsLeader(asked: Asked): boolean {
+  return asked.op === "sync" || writeOfAsked(asked) !== null;
+}
+
+/** The watch that a request with this answer has set, as client libraries note it. */
+function watchOf({ op, args }: Asked, { err }: Answer): string | null {
+  const { path, watch, mode } = args as { path?: string; watch?: boolean; mode?: string };
+  if (op === "addWatch") return `${mode} ${path}`;
+  if (watch !== true) return null;
+  if (err !== null) return op === "exists" ? `exist ${path}` : null;
+  return `${op === "getChildren" ? "child" : "data"} ${path}`;
+}
+
+/** The kinds of one-time watches that an event uses up. */
+function firedBy(type: Change["kind"]): readonly string[] {
+  if (type === "childrenChanged") return ["child"];
+  return type === "deleted" ? ["data", "exist", "child"] : ["data", "exist"];
+}

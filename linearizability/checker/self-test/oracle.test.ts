@@ -62,7 +62,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   const ordered = hasOrder(history);
   if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
 
-  const logs = [serverLogOf(1, [logOf(small.stage.txns)])];
+  const logs = [serverLogOf(1, [logOf(small.txns)])];
   const logged = hasWitness(history, fatesOf(small, history));
   const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "witness" });
   if ((white.verdict === "valid") !== logged)
@@ -83,7 +83,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
 }
 
 /** Positions of writes in the leader's order, by operation. */
-function fatesOf({ stage: { txns } }: SmallHistory, { operations }: History): Map<number, number> {
+function fatesOf({ txns }: SmallHistory, { operations }: History): Map<number, number> {
   const fates = new Map<number, number>();
   for (const { sessionId, cxid, zxid } of txns) {
     const session = operations.sessions.indexOf(sessionId);

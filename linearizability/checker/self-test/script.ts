@@ -15,11 +15,11 @@
  */
 import type { ClientStat } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
+import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/format.ts";
 import type { ServerLog } from "../witness/server-log.ts";
-import { statRecord } from "./legal-client.ts";
 import { type Asked, create } from "./requests.ts";
-import { type Asking, Stage } from "./stage.ts";
+import { type Asking, Stage, statRecord } from "./stage.ts";
 import { tamperedLogs } from "./tamper.ts";
 
 export type Twin = "legal" | "bad";
@@ -45,7 +45,6 @@ class Player {
   readonly #stage = new Stage();
   readonly #named = new Map<string, Asking>();
   readonly #tampering: (readonly string[])[] = [];
-  #faults = 0;
 
   constructor(twin: Twin) {
     this.#twin = twin;
@@ -84,11 +83,8 @@ class Player {
         return void stage.digest(Number(name), path);
       case "server":
         return void stage.line({ kind: "server", t: stage.now, server: Number(name), state: path as "looking" });
-      case "fault": {
-        const fault = `${name}#${++this.#faults}`;
-        const facts = { nemesis: name, targets: [1], detail: "" } as const;
-        return void stage.line({ kind: "fault", t: stage.now, fault, action: "point", ...facts });
-      }
+      case "fault":
+        return stage.fault(name, [1]);
       default:
         throw new Error(`what is "${words.join(" ")}"?`);
     }
@@ -263,10 +259,7 @@ function askedOf(words: readonly string[]): Asked {
     case "removeWatches":
       return { op: "removeWatches", args: { path, type: rest[0] as "any" } };
     case "setACL":
-      return {
-        op: "setACL",
-        args: { path, version: versionOf(rest), acl: [{ perms: 31, scheme: "world", id: "anyone" }] },
-      };
+      return { op: "setACL", args: { path, version: versionOf(rest), acl: OPEN } };
     case "multi": {
       const subs = words.slice(1).join(" ").split(";");
       return { op: "multi", args: { ops: subs.map((sub) => subOf(sub.trim().split(/\s+/))) } };

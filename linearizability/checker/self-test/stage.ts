@@ -2,17 +2,24 @@
  * Executes histories step by step: a client sends a request, the leader orders it, and the answer arrives or is lost.
  * Everything not specified follows the rules, so a history is valid unless the script changes something.
  */
-import { type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { type ClientStat, type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId, makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import { HISTORY_FORMAT, HISTORY_VERSION, type Line, type WatchEvent, type Where } from "../../history/format.ts";
-import { multiError, resultOf, statRecord } from "./legal-client.ts";
+import {
+  HISTORY_FORMAT,
+  HISTORY_VERSION,
+  type Line,
+  type Result,
+  type StatRecord,
+  type WatchEvent,
+  type Where,
+} from "../../history/format.ts";
 import { type Asked, writeOfAsked } from "./requests.ts";
 import { txnOf } from "./txns.ts";
 
 export const STARTED_AT = 1_700_000_000_000;
 const EPOCH = 1;
-const LINE_US = 1000;
+const TIMEOUT_MS = 6000;
 
 /** A request in progress. */
 export interface Asking {
@@ -24,6 +31,20 @@ export interface Asking {
   /** 0 until the leader has ordered it. */
   zxid: number;
   outcome: Outcome | null;
+}
+
+/** The reply to a request, before it has arrived. */
+export interface Answer {
+  readonly zxid: number;
+  readonly err: string | null;
+  readonly res: Result | null;
+}
+
+interface StageOptions {
+  /** Receives the lines instead of `lines`. */
+  readonly emit?: (line: Line) => void;
+  /** The time between two lines. */
+  readonly lineUs?: () => number;
 }
 
 export class Actor {
@@ -45,16 +66,22 @@ export class Actor {
 export class Stage {
   readonly lines: Line[] = [];
   readonly txns: Txn[] = [];
-  readonly actors = new Map<number, Actor>();
-  readonly timeoutMs: number = 6000;
-  /** The tree after each txn, starting with the empty tree. */
-  readonly #trees: ZnodeTree[] = [new ZnodeTree()];
+  /** What each txn has done to the tree. */
+  readonly writes: { readonly write: Write; readonly stamp: Stamp }[] = [];
+  readonly #actors = new Map<number, Actor>();
+  readonly #leader = new ZnodeTree();
+  readonly #emit: (line: Line) => void;
+  readonly #lineUs: () => number;
   #t = 0;
+  #count = 0;
   #ids = 0;
   #sessions = 0;
+  #faults = 0;
 
-  constructor() {
-    this.lines.push({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: STARTED_AT });
+  constructor({ emit = (line) => this.lines.push(line), lineUs = () => 1000 }: StageOptions = {}) {
+    this.#emit = emit;
+    this.#lineUs = lineUs;
+    this.line({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: STARTED_AT });
   }
 
   get now(): number {
@@ -62,20 +89,23 @@ export class Stage {
   }
 
   get last(): number {
-    return this.txns.length === 0 ? 0 : makeZxid(EPOCH, this.txns.length);
+    return zxidAfter(this.txns.length);
   }
 
   actor(proc: number): Actor {
-    let actor = this.actors.get(proc);
+    let actor = this.#actors.get(proc);
     if (actor === undefined) {
       actor = new Actor(proc);
-      this.actors.set(proc, actor);
+      this.#actors.set(proc, actor);
     }
     return actor;
   }
 
   tree(zxid: number): ZnodeTree {
-    return this.#trees[Math.max(0, zxid - makeZxid(EPOCH, 0))] ?? this.#trees.at(-1)!;
+    if (zxid >= this.last) return this.#leader;
+    const tree = new ZnodeTree();
+    for (const { write, stamp } of this.writes) if (stamp.zxid <= zxid) tree.write(write, stamp);
+    return tree;
   }
 
   wait(ms: number): void {
@@ -89,11 +119,11 @@ export class Stage {
       actor.conn = 0;
       actor.xid = 0;
       actor.lastZxid = 0;
-      this.#commit({ op: "createSession", timeoutMs: this.timeoutMs }, actor.session, 0);
+      this.#commit({ op: "createSession", timeoutMs: TIMEOUT_MS }, actor.session, 0);
     }
     actor.conn++;
     actor.server = server;
-    this.note(actor, "connected", { timeoutMs: this.timeoutMs, lastZxidSeen: actor.lastZxid });
+    this.note(actor, "connected", { timeoutMs: TIMEOUT_MS, lastZxidSeen: actor.lastZxid });
     // The server that serves the session has applied its creation.
     if (actor.lastZxid === 0) actor.lastZxid = this.last;
   }
@@ -120,32 +150,35 @@ export class Stage {
 
   /** A read sees the tree at zxid `at`, by default the latest. */
   answer(asking: Asking, at = this.last): Line {
+    return this.deliver(asking, this.answerAt(asking, at));
+  }
+
+  /** The answer of a server that has applied the txns up to `at`. `tree`: its tree, if the caller has it. */
+  answerAt(asking: Asking, at: number, tree?: ZnodeTree): Answer {
+    if (writeOfAsked(asking.asked) === null) return { zxid: at, ...readOf(asking.asked, tree ?? this.tree(at)) };
+    if (asking.zxid === 0) this.order(asking);
+    const { zxid, asked, outcome } = asking;
+    const err = outcome!.err ?? outcome!.results?.find((result) => result.err !== null)?.err ?? null;
+    return { zxid, err, res: err === null ? resultOf(asked, outcome!) : null };
+  }
+
+  deliver(asking: Asking, { zxid, err, res }: Answer): Line {
     const { actor, id, xid, asked } = asking;
     actor.waiting.splice(actor.waiting.indexOf(asking), 1);
-    const write = writeOfAsked(asked) !== null;
-    if (write && asking.zxid === 0) this.order(asking);
-    const zxid = write ? asking.zxid : at;
     actor.lastZxid = Math.max(actor.lastZxid, zxid);
     const common = { t: this.#tick(), id, xid, zxid, ...whereOf(actor) };
-    const err = write ? (asking.outcome!.err ?? multiError(asking.outcome!)) : this.#readError(asked, zxid);
     if (err !== null) {
       const results = asking.outcome?.results?.map((result) => result.err ?? "OK");
-      const line: Line = { kind: "fail", ...common, err, ...(results === undefined ? {} : { res: { results } }) };
-      return this.line(line);
+      return this.line({ kind: "fail", ...common, err, ...(results === undefined ? {} : { res: { results } }) });
     }
-    const res = write ? resultOf(asked, asking.outcome!) : this.#readResult(asked, zxid);
-    const line = this.line({ kind: "ok", ...common, res });
+    const line = this.line({ kind: "ok", ...common, res: res! });
     if (asked.op === "closeSession") this.#gone(actor, "closed");
     return line;
   }
 
   /** Breaks the connection, so that the results of the requests in progress remain unknown. */
   lose(actor: Actor, why = "CONNECTIONLOSS"): void {
-    for (const { id, xid } of actor.waiting.splice(0)) {
-      this.line({ kind: "info", t: this.#tick(), id, xid, zxid: -1, ...whereOf(actor), err: why });
-    }
-    this.note(actor, "disconnected", {});
-    actor.server = 0;
+    this.#abandon(actor, why, "disconnected");
   }
 
   /** The leader expires a session. Its client does not know yet. */
@@ -166,6 +199,11 @@ export class Stage {
     return this.line({ kind: "digest", t: this.#tick(), server, zxid, digest });
   }
 
+  fault(nemesis: string, targets: readonly number[], detail = ""): void {
+    const fault = `${nemesis}#${++this.#faults}`;
+    this.line({ kind: "fault", t: this.#t, fault, nemesis, action: "point", targets, detail });
+  }
+
   note(
     actor: Actor,
     state: "connected" | "disconnected" | "expired" | "closed",
@@ -176,59 +214,84 @@ export class Stage {
 
   /** Ends the history; the results of the requests in progress remain unknown. */
   end(): Line[] {
-    this.line({ kind: "end", t: this.#tick(), lines: this.lines.length + 1 });
+    this.line({ kind: "end", t: this.#tick(), lines: this.#count + 1 });
     return this.lines;
   }
 
   line<T extends Line>(line: T): T {
-    this.lines.push(line);
+    this.#count++;
+    this.#emit(line);
     return line;
   }
 
   #tick(): number {
-    this.#t += LINE_US;
+    this.#t += this.#lineUs();
     return this.#t;
   }
 
-  #gone(actor: Actor, state: "expired" | "closed"): void {
+  #abandon(actor: Actor, err: string, state: "disconnected" | "expired" | "closed"): void {
     for (const { id, xid } of actor.waiting.splice(0)) {
-      this.line({ kind: "info", t: this.#tick(), id, xid, zxid: -1, ...whereOf(actor), err: "SESSIONEXPIRED" });
+      this.line({ kind: "info", t: this.#tick(), id, xid, zxid: -1, ...whereOf(actor), err });
     }
     this.note(actor, state, {});
-    actor.former = actor.session;
-    actor.session = 0n as SessionId;
     actor.server = 0;
   }
 
+  #gone(actor: Actor, state: "expired" | "closed"): void {
+    this.#abandon(actor, "SESSIONEXPIRED", state);
+    actor.former = actor.session;
+    actor.session = 0n as SessionId;
+  }
+
   #commit(write: Write, session: SessionId, cxid: number): Outcome {
-    const tree = this.#trees.at(-1)!.clone();
-    const stamp: Stamp = {
-      session,
-      zxid: makeZxid(EPOCH, this.txns.length + 1),
-      time: STARTED_AT + Math.floor(this.#t / 1000),
-    };
-    const owned = write.op === "closeSession" ? tree.ephemeralsOf(session) : [];
-    const outcome = tree.write(write, stamp);
-    this.#trees.push(tree);
+    const stamp = { session, zxid: zxidAfter(this.txns.length + 1), time: STARTED_AT + Math.floor(this.#t / 1000) };
+    const owned = write.op === "closeSession" ? this.#leader.ephemeralsOf(session) : [];
+    const outcome = this.#leader.write(write, stamp);
+    this.writes.push({ write, stamp });
     this.txns.push(txnOf(write, outcome, stamp, cxid, owned));
     return outcome;
   }
+}
 
-  #readError({ op, args }: Asked, zxid: number): string | null {
-    if (op === "sync" || op === "addWatch" || op === "removeWatches") return null;
-    return this.tree(zxid).nodes.has((args as { path: string }).path) ? null : "NONODE";
-  }
+/** The zxid of a server that has applied this many txns. */
+export function zxidAfter(txns: number): number {
+  return txns === 0 ? 0 : makeZxid(EPOCH, txns);
+}
 
-  #readResult({ op, args }: Asked, zxid: number) {
-    if (op === "sync" || op === "addWatch" || op === "removeWatches") return {};
-    const tree = this.tree(zxid);
-    const { path } = args as { path: string };
-    const stat = statRecord(tree.stat(path)!);
-    if (op === "exists") return { stat };
-    if (op === "getChildren") return { children: tree.children(path), stat };
-    const node = tree.nodes.get(path)!;
-    return op === "getACL" ? { acl: node.acl, stat } : { data: node.data, stat };
+function readOf({ op, args }: Asked, tree: ZnodeTree): Omit<Answer, "zxid"> {
+  if (op === "sync" || op === "addWatch" || op === "removeWatches") return { err: null, res: {} };
+  const { path } = args as { path: string };
+  const node = tree.nodes.get(path);
+  if (node === undefined) return { err: "NONODE", res: null };
+  const stat = statRecord(tree.stat(path)!);
+  if (op === "exists") return { err: null, res: { stat } };
+  if (op === "getChildren") return { err: null, res: { children: tree.children(path), stat } };
+  return { err: null, res: op === "getACL" ? { acl: node.acl, stat } : { data: node.data, stat } };
+}
+
+/** The result of a successful write. */
+function resultOf(asked: Asked, outcome: Outcome): Result {
+  const stat = outcome.stat === undefined ? {} : { stat: statRecord(outcome.stat) };
+  switch (asked.op) {
+    case "create":
+      return { path: outcome.path ?? asked.args.path, ...stat };
+    case "setData":
+    case "setACL":
+      return stat as Result;
+    case "multi":
+      return {
+        results: (outcome.results ?? []).map(({ path, stat: after }) => ({
+          ...(path === undefined ? {} : { path }),
+          ...(after === undefined ? {} : { stat: statRecord(after) }),
+        })),
+      };
+    default:
+      return {};
   }
+}
+
+export function statRecord(stat: ClientStat): StatRecord {
+  return { ...stat, ephemeralOwner: formatSessionId(stat.ephemeralOwner as SessionId) };
 }
 
 function whereOf({ proc, session, conn, server }: Actor): Where {
