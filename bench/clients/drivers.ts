@@ -3,6 +3,30 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { connect } from "../../src/client/index.ts";
 
+/** Measured requests: what is called, and how many replies may be outstanding. */
+export interface Work {
+  readonly kind: "get" | "set";
+  readonly outstanding: number;
+}
+
+/** Result of one run of one client. */
+export interface Speed {
+  readonly perSecond: number;
+  /** CPU time of the client's process, in µs. */
+  readonly cpuPerOperation: number;
+}
+
+export const WORKS: readonly Work[] = [
+  { kind: "get", outstanding: 1 },
+  { kind: "get", outstanding: 100 },
+  { kind: "set", outstanding: 1 },
+  { kind: "set", outstanding: 100 },
+];
+
+export const DATA_BYTES = 100;
+export const WARM_MS = 1000;
+export const MEASURED_MS = 1500;
+
 /** A connected client. Both requests concern the node /measured and resolve when the reply is there. */
 export interface Driver {
   get(): Promise<unknown>;

@@ -1,6 +1,5 @@
 /** One client in a process of its own: `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints its speed as JSON. */
-import { type Connect, DRIVERS } from "./drivers.ts";
-import { DATA_BYTES, MEASURED_MS, type Speed, WARM_MS } from "./work.ts";
+import { type Connect, DATA_BYTES, DRIVERS, MEASURED_MS, type Speed, WARM_MS } from "./drivers.ts";
 
 const [name = "", address = "", kind, outstanding, folder = ""] = process.argv.slice(2);
 const driver = await (DRIVERS[name] as Connect)(address, folder);

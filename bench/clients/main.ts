@@ -14,8 +14,7 @@ import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { median } from "../measurement.ts";
 import { RESULTS } from "../paths.ts";
-import { DRIVERS, PATH } from "./drivers.ts";
-import { DATA_BYTES, MEASURED_MS, type Speed, WARM_MS, WORKS, type Work } from "./work.ts";
+import { DATA_BYTES, DRIVERS, MEASURED_MS, PATH, type Speed, WARM_MS, WORKS, type Work } from "./drivers.ts";
 
 const command = commandLine(
   "npm run tool -- bench-clients",

@@ -5,14 +5,42 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
+import type { LoadOutcome } from "../load/jobs/job.ts";
+import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
-import { bareSocketLoop } from "./bare-socket.ts";
+import { bareSocket } from "../systems/system.ts";
 import type { Event, Seed } from "./event.ts";
+import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
 import { fanOut, idle, storm, watches } from "./many-sessions.ts";
 import { largeTree, recovery, snapshot, start } from "./starting.ts";
 import { rollingRestart, survivingWriters } from "./surviving-writers.ts";
 import { watched } from "./watched.ts";
+
+const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
+
+/** Cost of reads in a minimal socket loop in Node, and the most load that the generator can produce. */
+const bareSocketLoop: Event = (context) =>
+  withEnsemble({ ...context, system: bareSocket() }, { servers: 1 }, async ({ ports, pids }) => {
+    const measure = (outstanding: number) => {
+      const shape = { sessions: 50, outstanding, warmUpMs: 700, windowMs: 2000, ratePerSecond: null };
+      return runLoad({ kind: "load", ports, pids, work, ...shape });
+    };
+    const single = await measure(1);
+    const pipelined = await measure(50);
+    return {
+      ...result(context, [...figuresOf("50 × 1", single), ...figuresOf("50 × 50", pipelined)]),
+      system: "bare-socket",
+    };
+  });
+
+function figuresOf(load: string, { operations, seconds, serverCpu, generatorCpu }: LoadOutcome) {
+  return [
+    figure(`${load}: answers`, operations / seconds, "/s"),
+    figure(`${load}: loop's CPU per request`, ((serverCpu[0] as number) / operations) * 1e6, "µs"),
+    figure(`${load}: generator's CPU per request`, (generatorCpu / operations) * 1e6, "µs"),
+  ];
+}
 
 export const EVENTS: Readonly<Record<EventName, Event>> = {
   "bare-socket": bareSocketLoop,

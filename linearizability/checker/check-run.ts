@@ -9,9 +9,9 @@ import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { doubtsOf, type Figures, figuresOf } from "./floors.ts";
-import { causesFirst } from "./headline.ts";
 import { checkTracesOf, findingsOf, type TraceCheck } from "./other-evidence.ts";
 import type { Doubt } from "./violation.ts";
+import { causesFirst } from "./violation.ts";
 import { readServerLogs, type ServerLog } from "./witness/server-log.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */

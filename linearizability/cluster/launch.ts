@@ -85,3 +85,9 @@ export async function zoetrope(...args: readonly string[]): Promise<CommandResul
 export function zoetropeConversation(...args: readonly string[]): Conversation {
   return new Conversation(EXECUTABLE, args, { timeoutMs: 30_000 });
 }
+
+/** Apache ZooKeeper's own shell, unmodified. */
+export function apacheShell(classPath: string, options: readonly string[]): Conversation {
+  const java = ["-Xmx64m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"];
+  return new Conversation("java", [...java, "-cp", classPath, "org.apache.zookeeper.ZooKeeperMain", ...options]);
+}

@@ -6,18 +6,17 @@ import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { apacheVersion } from "../cluster/installed.ts";
+import type { ClientLinks } from "../cluster/network/network.ts";
 import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest, type ServerLine } from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
-import { everything } from "../nemeses/everything.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { Field, type Nemesis } from "../nemeses/nemesis.ts";
-import { attemptStrike, type Strike } from "../nemeses/strike.ts";
+import { attemptStrike, everything, type Strike } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { vanishing } from "../workloads/vanishing.ts";
 import { type PrivateLinks, Stage } from "../workloads/workload-context.ts";
 import { finalPhase } from "./final-phase.ts";
-import { privateLinks } from "./private-links.ts";
 import { Recorder } from "./recorder.ts";
 import type { Tally } from "./tally.ts";
 import { QUIET_MS, type RunPlan } from "./tiers.ts";
@@ -248,5 +247,27 @@ function manifest({ plan, directory }: RunOptions, settings: Settings): RunManif
     tickTimeMs: TICK_MS,
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
     floors: plan.floors,
+  };
+}
+
+/** Links for a single client, as workloads use them. */
+function privateLinks(group: ClientLinks): PrivateLinks {
+  const { links } = group;
+  const liftAll = (lifts: readonly (() => void)[]) => (): void => {
+    for (const lift of lifts) lift();
+  };
+  return {
+    addresses: group.addresses,
+    move: (forMs) => {
+      // Only the link in use is blocked, so that the client reconnects through the others.
+      const used = links.filter((link) => link.connections > 0);
+      const lift = liftAll(used.map((link) => link.forth.disturb({ refuse: true })));
+      for (const link of used) link.reset();
+      setTimeout(lift, forMs);
+    },
+    cutOff: () =>
+      liftAll(links.flatMap((link) => [link.forth.disturb({ hold: true }), link.back.disturb({ hold: true })])),
+    trickle: (bytesPerSecond) => liftAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
+    close: () => group.close(),
   };
 }

@@ -14,8 +14,7 @@ import { until } from "../../linearizability/cluster/until.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { DASHBOARD_METRICS } from "./dashboard.ts";
-import { Prometheus } from "./prometheus.ts";
+import { DASHBOARD_METRICS, Prometheus } from "./prometheus.ts";
 
 const RULES = inCheckout("deploy/prometheus/alerts.yml");
 const PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";

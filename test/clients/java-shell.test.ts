@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
 import type { Conversation } from "../../linearizability/cluster/interactive-program.ts";
-import { apacheShell } from "./apache-shell.ts";
+import { apacheShell } from "../../linearizability/cluster/launch.ts";
 import { KINDS } from "./kinds.ts";
 
 const shell = (addresses: string): Conversation =>

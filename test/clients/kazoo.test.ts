@@ -4,8 +4,8 @@ import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
 import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { apacheShell } from "../../linearizability/cluster/launch.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { apacheShell } from "./apache-shell.ts";
 import { KINDS } from "./kinds.ts";
 
 const SCRIPT = fileURLToPath(new URL("kazoo_session.py", import.meta.url));

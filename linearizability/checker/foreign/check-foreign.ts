@@ -4,9 +4,8 @@ import type { Entry } from "../search/problem.ts";
 import { BUDGETS, rotate } from "../search/search.ts";
 import { Search } from "../search/wgl.ts";
 import { describeForeign, isRead, nameOf } from "./describe.ts";
-import { parseEdnHistory } from "./edn.ts";
-import { type ForeignOperation, operationsOf } from "./events.ts";
-import { parseJepsen } from "./jepsen.ts";
+import { parseEdn, parseEdnHistory } from "./edn.ts";
+import { ForeignError, type ForeignEvent, type ForeignOperation, operationsOf, type Value } from "./events.ts";
 import { type ForeignModel, RegisterModel, ValueModel } from "./models.ts";
 
 export type ModelName = "register" | "kv";
@@ -115,4 +114,30 @@ function explain({
     `The longest legal order has ${order.length}; then ${describeForeign(stuck)} cannot be placed. It ends with`,
   );
   return [...lines, ...order.slice(-5).map((index) => `  ${describeForeign(own[index]!)}`)];
+}
+
+/** A line of Jepsen's log: `INFO  jepsen.util - 3 :invoke :cas [1 2]`; the text before the process is optional. */
+const JEPSEN_LINE = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:([\w-]+)\s*(.*)$/;
+
+/** Ignores lines without an event. Throws ForeignError. */
+function parseJepsen(text: string): ForeignEvent[] {
+  const events: ForeignEvent[] = [];
+  for (const [at, content] of text.split("\n").entries()) {
+    const match = JEPSEN_LINE.exec(content.trimEnd());
+    if (match === null || match[1]!.endsWith("nemesis")) continue;
+    const line = at + 1;
+    const [, process, type, f, rest] = match as unknown as [string, string, ForeignEvent["type"], string, string];
+    events.push({ process, type, f, key: "", value: readValue(rest, line), line });
+  }
+  return events;
+}
+
+/** The text after the value is an error message. */
+function readValue(text: string, line: number): Value {
+  if (text === "") return null;
+  try {
+    return parseEdn(text)[0] as Value;
+  } catch (error) {
+    throw new ForeignError({ code: "BAD_LINE", line, text }, { cause: error });
+  }
 }
