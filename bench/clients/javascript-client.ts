@@ -1,4 +1,6 @@
 /** One client in a process of its own: `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints its speed as JSON. */
+
+import { sleep } from "../../linearizability/cluster/until.ts";
 import { type Connect, DATA_BYTES, DRIVERS, MEASURED_MS, type Speed, WARM_MS } from "./drivers.ts";
 
 const [name = "", address = "", kind, outstanding, folder = ""] = process.argv.slice(2);
@@ -14,9 +16,9 @@ const loops = Array.from({ length: Number(outstanding) }, async () => {
     answered++;
   }
 });
-await passes(WARM_MS);
+await sleep(WARM_MS);
 const before = { answered, cpu: process.cpuUsage(), at: performance.now() };
-await passes(MEASURED_MS);
+await sleep(MEASURED_MS);
 const operations = answered - before.answered;
 const { user, system } = process.cpuUsage(before.cpu);
 const speed: Speed = {
@@ -27,7 +29,3 @@ running = false;
 await Promise.all(loops);
 await driver.close();
 process.stdout.write(`${JSON.stringify(speed)}\n`, () => process.exit());
-
-function passes(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}

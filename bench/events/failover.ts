@@ -1,6 +1,7 @@
 /** kill -9 of the leader under load: how long no write is acknowledged, and when every session is served again. */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement, Timeline } from "../results.ts";
@@ -53,7 +54,7 @@ async function killLeader(ensemble: Ensemble): Promise<Fall> {
   await leader.ended;
   leader.start();
   await Promise.all(ensemble.servers.map((server) => server.serves(START_TIMEOUT_MS)));
-  await new Promise((wake) => setTimeout(wake, BETWEEN_MS));
+  await sleep(BETWEEN_MS);
   const served = outcome.servedMs.filter((ms) => ms !== null);
   return {
     nextMs: served.length === 0 ? WATCH_MS : Math.min(...served),

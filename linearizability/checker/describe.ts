@@ -1,5 +1,6 @@
 /** Descriptions of operations, used in violations, stories and pages. */
 
+import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { SubOperation } from "../history/format.ts";
 import { MODES } from "../history/format.ts";
 import { OPS, Op, type Operations, Outcome } from "../history/operations.ts";
@@ -104,4 +105,9 @@ export function quote(data: string | null): string {
   return data.length <= MAX_DATA
     ? JSON.stringify(data)
     : `${JSON.stringify(data.slice(0, MAX_DATA))}… (${data.length})`;
+}
+
+/** Zxids are plain numbers in the columns of a history. */
+export function hex(zxid: number): string {
+  return formatZxid(zxid as Zxid);
 }

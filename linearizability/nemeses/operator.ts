@@ -3,6 +3,7 @@
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
 import { SUPER_DIGEST, SUPER_HEADERS } from "../cluster/super-user.ts";
+import { sleep } from "../cluster/until.ts";
 import type { Field, Nemesis } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -83,7 +84,7 @@ async function reconfigured({ cluster }: Field, changed: ServerProcess, change: 
         return;
       } catch (error) {
         if (!(error instanceof ZooKeeperError) || performance.now() > untilMs) throw error;
-        await new Promise((wake) => setTimeout(wake, RETRY_MS));
+        await sleep(RETRY_MS);
       }
     }
   } finally {

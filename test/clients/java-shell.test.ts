@@ -91,6 +91,14 @@ async function sayUntil(zk: Conversation, line: string, answer: RegExp): Promise
   }
 }
 
+async function wholeSession(zk: Conversation, ensemble: Ensemble): Promise<void> {
+  await basics(zk);
+  await children(zk);
+  await watches(zk);
+  await accessControl(zk);
+  await reconnect(zk, ensemble);
+}
+
 describe.skipIf(apacheClassPath === null)(
   `Apache's Java shell${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   () => {
@@ -100,11 +108,7 @@ describe.skipIf(apacheClassPath === null)(
       async (kind) => {
         await using ensemble = await startEnsemble({ servers: 1, kind });
         await using zk = shell(ensemble.addresses);
-        await basics(zk);
-        await children(zk);
-        await watches(zk);
-        await accessControl(zk);
-        await reconnect(zk, ensemble);
+        await wholeSession(zk, ensemble);
 
         await using other = shell(ensemble.addresses);
         await other.hears(CONNECTED);
@@ -123,11 +127,7 @@ describe.skipIf(apacheClassPath === null)(
       async (kind) => {
         await using ensemble = await startEnsemble({ servers: 3, kind });
         await using zk = shell(ensemble.addresses);
-        await basics(zk);
-        await children(zk);
-        await watches(zk);
-        await accessControl(zk);
-        await reconnect(zk, ensemble);
+        await wholeSession(zk, ensemble);
         zk.tell("quit");
         expect(await zk.ended()).toBe(0);
       },

@@ -240,7 +240,8 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     await client.ask(setData("/m", "no watch was left"));
   });
 
-  test("one-shot watches: kinds, order, and position relative to replies", async () => {
+  /** `change` makes the writer ask, and compares what the watcher hears after each request. */
+  async function watcherAndWriter() {
     const dialogue = new Dialogue(sides);
     const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
     const change = async (...requests: op.RawRequest[]): Promise<void> => {
@@ -249,6 +250,11 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
         await watcher.hear();
       }
     };
+    return { watcher, writer, change };
+  }
+
+  test("one-shot watches: kinds, order, and position relative to replies", async () => {
+    const { watcher, writer, change } = await watcherAndWriter();
     await watcher.ask(op.exists("/w", true));
     await watcher.ask(op.getChildren("/", true));
     await change(op.create("/w"), op.setData("/w", "unwatched"));
@@ -274,14 +280,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
   });
 
   test("persistent watches, checkWatches and removeWatches", async () => {
-    const dialogue = new Dialogue(sides);
-    const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
-    const change = async (...requests: op.RawRequest[]): Promise<void> => {
-      for (const request of requests) {
-        await writer.ask(request);
-        await watcher.hear();
-      }
-    };
+    const { watcher, change } = await watcherAndWriter();
     await watcher.ask(op.addWatch("/p", AddWatchMode.persistent));
     await watcher.ask(op.addWatch("/rec", AddWatchMode.persistentRecursive));
     await change(op.create("/p"), op.setData("/p", "1"), op.create("/p/c"), op.setData("/p/c", ""), op.remove("/p/c"));

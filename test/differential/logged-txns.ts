@@ -1,6 +1,4 @@
-/** Compares the txn logs of two servers, ignoring parts that must differ. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { entryAt, readServerLogs } from "../../linearizability/checker/witness/server-log.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../src/common/protocol/txn.ts";
@@ -37,17 +35,8 @@ function isError(body: TxnBody): boolean {
   return body.type === OpCode.error;
 }
 
-/** All txns of a server that has only one log file. */
+/** All txns in a server's data directory. */
 export function txnsIn(directory: string): Txn[] {
-  const files = readdirSync(join(directory, "version-2")).filter((name) => name.startsWith("log."));
-  const bytes = readFileSync(join(directory, "version-2", files[0] as string));
-  const txns: Txn[] = [];
-  // A header of 16 bytes, then records: checksum, length, entry, end mark. The rest is zeros.
-  for (let at = 16; at + 12 < bytes.length; ) {
-    const length = bytes.readInt32BE(at + 8);
-    if (length === 0) break;
-    txns.push(decodeTxn(bytes.subarray(at + 12, at + 12 + length)));
-    at += 12 + length + 1;
-  }
-  return txns;
+  const log = readServerLogs(1, directory)[0]!;
+  return Array.from(log.zxids, (_, index) => decodeTxn(entryAt(log, index)));
 }

@@ -148,6 +148,15 @@ describe("damaged disks", () => {
     await zk.close();
   }
 
+  /** Kills the only server after this many writes, and returns its newest file of a kind. */
+  async function killedAfter(ensemble: Ensemble, writes: number, kind: "log" | "snapshot") {
+    const server = ensemble.server(1);
+    await written(ensemble, 0, writes);
+    if (kind === "snapshot") await until("a second snapshot", () => logs(server, kind).length > 1);
+    await server.kill();
+    return { server, file: logs(server, kind).at(-1)! };
+  }
+
   async function countOf(server: ServerProcess): Promise<number> {
     const zk = connect(server.address);
     try {
@@ -169,10 +178,7 @@ describe("damaged disks", () => {
     timeout: 60_000,
   }, async () => {
     await using ensemble = await startEnsemble({ servers: 1 });
-    const server = ensemble.servers[0]!;
-    await written(ensemble, 0, 50);
-    await server.kill();
-    const file = logs(server, "log").at(-1)!;
+    const { server, file } = await killedAfter(ensemble, 50, "log");
     const end = usedBytes(file);
     // Half a record, as after a crash during a write; it was never acknowledged.
     const descriptor = openSync(file, "r+");
@@ -194,10 +200,7 @@ describe("damaged disks", () => {
     timeout: 60_000,
   }, async () => {
     await using ensemble = await startEnsemble({ servers: 1 });
-    const server = ensemble.servers[0]!;
-    await written(ensemble, 0, 50);
-    await server.kill();
-    const file = logs(server, "log").at(-1)!;
+    const { server, file } = await killedAfter(ensemble, 50, "log");
     flipBit(file, Math.floor(usedBytes(file) / 2));
     server.start();
     await until("the server to stop", () => !server.running);
@@ -207,11 +210,7 @@ describe("damaged disks", () => {
 
   test("if the newest snapshot is damaged, the one before it is used", { timeout: 60_000 }, async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
-    const server = ensemble.servers[0]!;
-    await written(ensemble, 0, 200);
-    await until("a second snapshot", () => logs(server, "snapshot").length > 1);
-    await server.kill();
-    const newest = logs(server, "snapshot").at(-1)!;
+    const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     flipBit(newest, Math.floor(statSync(newest).size / 2));
     server.start();
     await server.serves();
@@ -221,11 +220,7 @@ describe("damaged disks", () => {
 
   test("a snapshot that was incomplete when the server was killed is ignored", { timeout: 60_000 }, async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
-    const server = ensemble.servers[0]!;
-    await written(ensemble, 0, 200);
-    await until("a second snapshot", () => logs(server, "snapshot").length > 1);
-    await server.kill();
-    const newest = logs(server, "snapshot").at(-1)!;
+    const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     truncateSync(newest, Math.floor(statSync(newest).size / 2));
     appendFileSync(join(server.directory, "version-2", "snapshot.c8"), "");
     server.start();

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { fillDisk, freeDisk } from "../../linearizability/cluster/disk/fill-disk.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { sleep, until } from "../../linearizability/cluster/until.ts";
 import { connect } from "../../src/client/index.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
@@ -79,7 +79,7 @@ test.runIf(mayMount)(
     // syncLimit, and sessions must survive.
     for (let before = -1; writer.acknowledged.size !== before; ) {
       before = writer.acknowledged.size;
-      await new Promise((resolve) => setTimeout(resolve, STALLED_MS));
+      await sleep(STALLED_MS);
     }
     expect((await reader.exists("/load"))?.version).toBe(0);
     expect(ensemble.running).toHaveLength(3);

@@ -8,7 +8,7 @@ import { apacheClassPath, unless } from "../../linearizability/cluster/installed
 import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { sleep, until } from "../../linearizability/cluster/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 
 /** Servers 1 to 3 vote; 1 serves observers, 4 observes. Server 1 cannot be the first leader. */
@@ -62,7 +62,7 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   expect(String((await zk.getData(path)).data)).toBe("from the leader");
   const { sessionId } = zk;
   // The leader hears of this session only through the follower.
-  await new Promise((resolve) => setTimeout(resolve, 5000));
+  await sleep(5000);
   expect((await other.exists(`${path}/e`))?.ephemeralOwner).toBe(sessionId);
   await zk.close();
   await until("the end of the ephemeral node", async () => (await other.exists(`${path}/e`)) === null);

@@ -1,9 +1,9 @@
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { request } from "../../../src/testing/support/raw-client.ts";
 import { setData } from "../../../src/testing/support/raw-requests.ts";
 import { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { nodePath } from "../requests.ts";
 import type { FailoverMission, FailoverOutcome, Stage } from "./job.ts";
-import { sleep } from "./steady.ts";
 
 const TIMEOUT_MS = 30_000;
 /**

@@ -2,9 +2,9 @@
 import { createHistogram } from "node:perf_hooks";
 import { latenciesOf, recordLatency } from "../latencies.ts";
 
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type SessionOptions, TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import type { SessionsMission, SessionsOutcome, Stage } from "./job.ts";
-import { sleep } from "./steady.ts";
 
 const TIMEOUT_MS = 40_000;
 const PING_EVERY_MS = 10_000;

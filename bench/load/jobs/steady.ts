@@ -1,6 +1,8 @@
 /** A constant load: as fast as answers arrive, or at a given rate. */
 import { createHistogram } from "node:perf_hooks";
 import { latenciesOf } from "../latencies.ts";
+
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
@@ -136,8 +138,4 @@ class Pace {
     }
     this.#lastMs = nowMs;
   }
-}
-
-export function sleep(ms: number): Promise<void> {
-  return new Promise((wake) => setTimeout(wake, ms));
 }

@@ -3,11 +3,12 @@
  * it either lasts longer than a turn or is over within one.
  */
 
+import { sleep } from "../../../linearizability/cluster/until.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds } from "../process-usage.ts";
 import { isPrivate, ringOf } from "../requests.ts";
 import type { Stage, Target, TurnsLoad, TurnsMission, TurnsOutcome } from "./job.ts";
-import { newTally, sleep } from "./steady.ts";
+import { newTally } from "./steady.ts";
 
 /** Time in ms after the last turn, for work that servers do after their last answer. */
 const TRAILING_MS = 30;

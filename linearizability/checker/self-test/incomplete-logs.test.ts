@@ -8,14 +8,13 @@ import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { makeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
-import { Database } from "../../../src/server/tree/database.ts";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { readServerLogs, type ServerLog, serverLogOf } from "../witness/server-log.ts";
 import { create } from "./requests.ts";
 import { type Asking, Stage } from "./stage.ts";
-import { logOf } from "./txns.ts";
+import { logOf, withDigests } from "./txns.ts";
 
 const EPOCH = 2 ** 32;
 const get = (path: string) => ({ op: "getData", args: { path } }) as const;
@@ -63,15 +62,6 @@ function at({ sessionId, cxid, time, body, digest }: Txn, zxid: number): Txn {
 
 function log(server: number, txns: readonly Txn[]): ServerLog {
   return serverLogOf(server, [logOf(txns)]);
-}
-
-/** Txns as servers log them, with the digest of the tree after each. */
-function withDigests(txns: readonly Txn[]): Txn[] {
-  const database = new Database({ extendedTypes: true });
-  return txns.map((txn) => {
-    database.apply(txn);
-    return { ...txn, digest: database.digest };
-  });
 }
 
 /** A log that starts after a snapshot. */

@@ -2,20 +2,15 @@
  * I9: a server's snapshot, updated with the log, equals the tree of the log; a snapshot of a different tree is
  * rejected.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import { adler32 } from "../../../src/server/persistence/adler32.ts";
-import {
-  SNAPSHOT_HEADER_BYTES,
-  snapshotHeader,
-  snapshotTrailer,
-} from "../../../src/server/persistence/snapshot/snapshot-format.ts";
+import { SNAPSHOT_HEADER_BYTES } from "../../../src/server/persistence/snapshot/snapshot-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
-import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
+import { writeSnapshot } from "../../cluster/disk/seeded-data-dir.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
@@ -40,17 +35,12 @@ function story(): Stage {
 function snapshotOf(txns: readonly Txn[], zxid: Zxid): ServerLog["snapshots"][number] {
   const database = new Database({ extendedTypes: true });
   for (const txn of txns) database.apply(txn);
-  const parts = [snapshotHeader()];
-  const snapshotter = new TreeSnapshotter(database);
-  for (let part = snapshotter.next(1 << 20); part !== null; part = snapshotter.next(1 << 20))
-    parts.push(Buffer.from(part));
-  const body = Buffer.concat(parts);
-  const bytes = Buffer.concat([body, snapshotTrailer(adler32(1, body, 0, body.length), null)]);
-  expect(bytes.length).toBeGreaterThan(SNAPSHOT_HEADER_BYTES);
   const name = `snapshot.${zxid.toString(16)}`;
   const path = join(folder, `${name}-${txns.length}`);
-  writeFileSync(path, bytes);
-  return { name, size: bytes.length, zxid, compression: "none", path };
+  writeSnapshot(path, database);
+  const { size } = statSync(path);
+  expect(size).toBeGreaterThan(SNAPSHOT_HEADER_BYTES);
+  return { name, size, zxid, compression: "none", path };
 }
 
 function findings(stage: Stage, snapshot: ServerLog["snapshots"][number]): string[] {

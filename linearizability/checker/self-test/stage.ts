@@ -3,8 +3,11 @@
  * Everything not specified follows the rules, so a history is valid unless the script changes something.
  */
 import { type ClientStat, type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
 import { formatSessionId, makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { makeTxn } from "../../../src/common/protocol/txn.ts";
+import { txnBodyOf } from "../../../src/testing/support/model-txns.ts";
 import {
   HISTORY_FORMAT,
   HISTORY_VERSION,
@@ -15,7 +18,6 @@ import {
   type Where,
 } from "../../history/format.ts";
 import { type Asked, writeOfAsked } from "./requests.ts";
-import { txnOf } from "./txns.ts";
 
 export const STARTED_AT = 1_700_000_000_000;
 const EPOCH = 1;
@@ -248,7 +250,7 @@ export class Stage {
     const owned = write.op === "closeSession" ? this.#leader.ephemeralsOf(session) : [];
     const outcome = this.#leader.write(write, stamp);
     this.writes.push({ write, stamp });
-    this.txns.push(txnOf(write, outcome, stamp, cxid, owned));
+    this.txns.push(makeTxn(session, cxid, stamp.zxid as Zxid, stamp.time, txnBodyOf(write, outcome, { owned }), null));
     return outcome;
   }
 }

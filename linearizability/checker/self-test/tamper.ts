@@ -16,11 +16,10 @@ import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn, type Txn, type TxnBody } from "../../../src/common/protocol/txn.ts";
-import { Database } from "../../../src/server/tree/database.ts";
 import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
 import { STARTED_AT, type Stage } from "./stage.ts";
-import { logOf } from "./txns.ts";
+import { logOf, withDigests } from "./txns.ts";
 
 const STRANGER = 0x0500000000000001n as SessionId;
 
@@ -86,7 +85,7 @@ function tampered(
         foreign(name, value, next),
       ];
     case "digests":
-      return withDigests(txns, () => false);
+      return withDigests(txns);
     case "digest":
       return withDigests(txns, isIt);
     default:
@@ -113,14 +112,4 @@ function foreign(verb: string, path: string, after: number): Txn {
         ? { type: OpCode.setData, path, data: bytesOf("?"), version: 1 }
         : { type: OpCode.create, path, data: null, acl: [], ephemeral: false, parentCVersion: -1 };
   return makeTxn(STRANGER, 1, zxid, STARTED_AT, body, null);
-}
-
-/** Txns with digests as servers log them. `isWrong`: this digest is off by one. */
-function withDigests(txns: readonly Txn[], isWrong: (txn: Txn) => boolean): Txn[] {
-  const database = new Database({ extendedTypes: true });
-  return txns.map((txn) => {
-    database.apply(txn);
-    const { version, hi, lo } = database.digest!;
-    return with_(txn, { digest: { version, hi, lo: isWrong(txn) ? (lo ^ 1) >>> 0 : lo } });
-  });
 }

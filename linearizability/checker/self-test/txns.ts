@@ -1,18 +1,18 @@
-/** The txns that a leader would log, and the bytes of such a log. */
+/** Txns as servers log them. */
 
-import type { Outcome, Stamp, Write } from "../../../spec/models/znode-tree.ts";
-import type { Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
-import { encodeTxn, makeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import { encodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
-import { txnBodyOf } from "../../../src/testing/support/model-txns.ts";
+import { Database } from "../../../src/server/tree/database.ts";
 
-/**
- * `owned`: ephemeral nodes of the session, for a close. The parent's cversion is left to be computed when a create is
- * applied.
- */
-export function txnOf(write: Write, outcome: Outcome, stamp: Stamp, cxid: number, owned: readonly string[]): Txn {
-  return makeTxn(stamp.session, cxid, stamp.zxid as Zxid, stamp.time, txnBodyOf(write, outcome, { owned }), null);
+/** Adds the digest of the tree after each txn. `isWrong`: this digest is off by one. */
+export function withDigests(txns: readonly Txn[], isWrong: (txn: Txn) => boolean = () => false): Txn[] {
+  const database = new Database({ extendedTypes: true });
+  return txns.map((txn) => {
+    database.apply(txn);
+    const { version, hi, lo } = database.digest!;
+    return { ...txn, digest: { version, hi, lo: isWrong(txn) ? (lo ^ 1) >>> 0 : lo } };
+  });
 }
 
 /** A log file with these txns. */

@@ -1,15 +1,6 @@
-/**
- * Reconstructs the order of writes without servers' logs. Answered writes have a zxid. A write whose answer was lost
- * may have left a trace: a Stat whose czxid or mzxid belongs to no answered write. If exactly one lost write can have
- * caused it, its position is known; if none can, the value is a phantom. Zxids without a trace belong to session txns
- * or to writes that left none.
- *
- * Nothing is guessed: what cannot be known is marked as uncertain (uncertain-state.ts).
- */
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
@@ -231,8 +222,4 @@ function timesOf({ operations: { stats, statCount } }: History): ReadonlyMap<num
     times.set(stats[at + 1]!, stats[at + 4]!);
   }
   return times;
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

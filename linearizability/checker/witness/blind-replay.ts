@@ -4,14 +4,13 @@
  * that certainly took effect.
  */
 import { type Change, type ModelNode, parentOf, type Stamp, type ZnodeTree } from "../../../spec/models/znode-tree.ts";
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
-import { quote } from "../describe.ts";
+import { hex, quote } from "../describe.ts";
 import { type Effect, effectsOf } from "./effects.ts";
+import { OPEN } from "./requests.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
-const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }] as const;
 const MZXID_AT = 1;
 const VERSION_AT = 5;
 const OWNER_AT = 8;
@@ -161,8 +160,4 @@ export class BlindReplay {
       nodes.set(path, { ...node, owner: null });
     }
   }
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

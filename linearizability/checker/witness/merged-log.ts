@@ -7,11 +7,12 @@
  * a copy of a log that was taken before the server lost it. Where no log exists, or none reaches back to the beginning,
  * G has a gap, and nothing that depends on it is judged, unless digests prove that the tree did not change in between.
  */
-import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { opName } from "../../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { DIGEST_VERSION } from "../../../src/server/tree/digest.ts";
+import { hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { Coverage } from "./coverage.ts";
 import { entryAt, type ServerLog } from "./server-log.ts";
@@ -355,10 +356,6 @@ function plain(value: unknown): unknown {
   const { type, data } = (value ?? {}) as { type?: unknown; data?: unknown };
   if (type === "Buffer" && Array.isArray(data)) return Buffer.from(data as number[]).toString();
   return typeof value === "bigint" ? String(value) : value;
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }
 
 // Uses digests to bridge gaps between logs. The entry of a txn contains the digest of the tree after it. If the txn

@@ -1,12 +1,6 @@
-/**
- * Rules 6 and 7. The order of zxids respects real time: a write that was answered before another was requested precedes
- * it, and no client sees a write before it was requested. A sync, and every read after it, sees all writes that were
- * acknowledged, or read by any client, before the sync was sent.
- */
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
@@ -178,8 +172,4 @@ export function clientOf(
   i: number,
 ): number {
   return session[i]! * 2 ** 20 + proc[i]!;
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

@@ -7,7 +7,7 @@ import type { CreateMode as ModeName, SubOperation } from "../../history/format.
 import { MODES } from "../../history/format.ts";
 import { Op, type Operations } from "../../history/operations.ts";
 
-const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
+export const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 
 /** The write that the client requested; null for other operations. */
 export function requestOf(operations: Operations, i: number): Write | null {

@@ -1,14 +1,9 @@
-/**
- * Rules 1 to 3 with logs: every acknowledged write is in G with its zxid; the results of unanswered requests are looked
- * up in G by (session, cxid); no txn occurs twice, and none occurs that nobody requested.
- */
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Outcome } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
@@ -269,8 +264,4 @@ function isSessionTxn(type: number): boolean {
 
 function keyOf(session: number, cxid: number): number {
   return session * 2 ** 32 + (cxid >>> 0);
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

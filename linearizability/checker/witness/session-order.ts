@@ -1,12 +1,6 @@
-/**
- * Rule 8: the order that one client sees. Replies arrive in the order of requests, zxids never decrease, and writes
- * take effect in the order of requests, also across reconnects. Of the requests in progress when a connection broke, a
- * prefix took effect.
- */
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import { clientOf } from "./real-time.ts";
 import { Fate, type Timeline } from "./timeline.ts";
@@ -159,8 +153,4 @@ export function checkBrokenConnections({ operations, connections }: History, fin
       zxid: -1,
     });
   }
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

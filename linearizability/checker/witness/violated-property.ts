@@ -3,11 +3,10 @@
  * it.
  */
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { Op, STAT_WIDTH } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
 import { type PathEvent, storyOf } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
@@ -166,8 +165,4 @@ function judgeChild(story: readonly PathEvent[], now: PathEvent | undefined, sho
 
 function isValue({ kind }: PathEvent): boolean {
   return kind === "create" || kind === "setData";
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

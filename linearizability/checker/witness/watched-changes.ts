@@ -1,5 +1,6 @@
 /** Collects the changes of all watched paths during the replay. */
 import type { Change } from "../../../spec/models/znode-tree.ts";
+import { parentOf } from "../../../spec/models/znode-tree.ts";
 import type { History } from "../../history/history.ts";
 import { Op } from "../../history/operations.ts";
 import type { Timeline } from "./timeline.ts";
@@ -54,8 +55,4 @@ export class WatchedChanges {
   below(root: string): readonly WatchedChange[] {
     return this.#below.get(root) ?? [];
   }
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/")) || "/";
 }

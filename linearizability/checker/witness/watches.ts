@@ -1,13 +1,7 @@
-/**
- * Rule 9. A watch set at zxid r reports the first change of its path after r: with the right event, once, and before
- * any reply that reflects the change. After a reconnect the client sets its watches again, and missed changes are
- * reported before anything newer; only an exists watch may miss a node that was created and deleted in the meantime.
- */
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, Noted } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import type { Timeline } from "./timeline.ts";
 import { Watch, type WatchKind } from "./watch.ts";
@@ -344,8 +338,4 @@ class WatchCheck {
 
 export function describeEvent({ proc, type, path }: WatchEvent): string {
   return `p${proc}: event ${type} ${path}`;
-}
-
-function hex(zxid: number): string {
-  return formatZxid(zxid as Zxid);
 }

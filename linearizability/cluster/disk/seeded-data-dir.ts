@@ -1,5 +1,5 @@
-/** Creates a valid data directory with an empty tree at a chosen zxid. */
-import { mkdirSync, writeFileSync } from "node:fs";
+/** Data directories that no server has written. */
+import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { epochOf, makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -10,24 +10,30 @@ import { snapshotHeader, snapshotTrailer } from "../../../src/server/persistence
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 
-/** @param directory for the files (version-2); created if necessary */
+const NODES_PER_SLICE = 5000;
+
+/** An empty tree at a chosen zxid. `directory`: for the files (version-2); created if necessary. */
 export function seedDataDir(directory: string, zxid: Zxid): void {
   const database = new Database();
   // An error txn changes nothing, but sets the tree's zxid.
   const body = { type: OpCode.error, err: -101 } as const;
   database.apply(makeTxn(0n as SessionId, 0, zxid, 0, body, null));
-  const source = new TreeSnapshotter(database);
-  const parts = [snapshotHeader()];
-  for (let part = source.next(1000); part !== null; part = source.next(1000)) parts.push(part);
-  const bytes = Buffer.concat(parts);
-  const { digest } = database;
-  const trailer = snapshotTrailer(
-    adler32(ADLER_START, bytes, 0, bytes.length),
-    digest === null ? null : { zxid, digest },
-  );
   mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, snapshotName(zxid)), Buffer.concat([bytes, trailer]));
+  writeSnapshot(join(directory, snapshotName(zxid)), database);
   for (const name of ["currentEpoch", "acceptedEpoch"]) writeFileSync(join(directory, name), String(epochOf(zxid)));
+}
+
+export function writeSnapshot(path: string, database: Database): void {
+  const file = openSync(path, "w");
+  const source = new TreeSnapshotter(database);
+  let sum = ADLER_START;
+  for (let part: Buffer | null = snapshotHeader(); part !== null; part = source.next(NODES_PER_SLICE)) {
+    sum = adler32(sum, part, 0, part.length);
+    writeSync(file, part);
+  }
+  const { digest, lastProcessedZxid: zxid } = database;
+  writeSync(file, snapshotTrailer(sum, digest === null ? null : { zxid, digest }));
+  closeSync(file);
 }
 
 /** The last zxid of an epoch, minus `left`. */
