@@ -12,7 +12,7 @@ import { checkByWitness } from "./witness/witness.ts";
 
 const SERVERS = [1, 2, 3];
 /** The data is generated in another process, so that its memory does not count. */
-const MAKER = fileURLToPath(new URL("../speed-data.js", import.meta.url));
+const MAKER = fileURLToPath(new URL("./self-test/speed-data.js", import.meta.url));
 
 /** @returns an exit code: 0 if both judged their valid histories as valid */
 export function measureSpeed(print: (line: string) => void): number {

@@ -1,10 +1,16 @@
 /** Writes two large valid runs into the given folders, to measure the speed of the checker. */
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { LegalWorld } from "./checker/self-test/legal-world.ts";
-import { everything, type Mix, registerMix } from "./checker/self-test/mixes.ts";
-import { logOf } from "./checker/self-test/txns.ts";
-import { HISTORY_FILE, HISTORY_FORMAT, HISTORY_VERSION, MANIFEST_FILE, type RunManifest } from "./history/format.ts";
+import {
+  HISTORY_FILE,
+  HISTORY_FORMAT,
+  HISTORY_VERSION,
+  MANIFEST_FILE,
+  type RunManifest,
+} from "../../history/format.ts";
+import { LegalWorld } from "./legal-world.ts";
+import { everything, type Mix, registerMix } from "./mixes.ts";
+import { logOf } from "./txns.ts";
 
 const SERVERS = 3;
 const BUFFER_CHARS = 1 << 20;
