@@ -20,13 +20,13 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
   const writer = await openWriter(ports, fail);
   await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
   const sessions = await openSessions({ ports, count: watchers, atOnce: 200, timeoutMs: TIMEOUT_MS, opened: () => {} });
-  for (const session of sessions) session.onLost = () => fail(new Error("The server closed a connection"));
   const latency = createHistogram();
   let setSeconds = 0;
   let firedSeconds = 0;
   for (let round = 0; round < rounds; round++) {
     const setMs = performance.now();
-    await Promise.all(sessions.map((session) => session.call([getData(FAN_OUT_PATH, true)])));
+    const watch = watchFrame(FAN_OUT_PATH);
+    await Promise.all(sessions.map((session) => replyTo(session, watch)));
     setSeconds += (performance.now() - setMs) / 1000;
     const sentMs = performance.now();
     const told = countdown(watchers, () => recordLatency(latency, (performance.now() - sentMs) * 1000));
@@ -108,6 +108,13 @@ class Requests {
       while (sent < Math.min(outstanding, frames.length)) next();
     });
   }
+}
+
+function replyTo(session: TcpClient, bytes: Buffer): Promise<void> {
+  return new Promise((resolve) => {
+    session.onReply = () => resolve();
+    session.send(bytes);
+  });
 }
 
 function countdown(count: number, each: () => void): { readonly one: () => void; readonly done: Promise<void> } {

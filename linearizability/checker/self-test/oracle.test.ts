@@ -1,6 +1,6 @@
 /**
  * Many small histories, each judged by both algorithms and by a third that tries every order (oracle.ts).
- * About one in four is invalid, and many others look invalid but are not. `describeSmall` prints the history of a
+ * About half are invalid, and many others look invalid but are not. `describeSmall` prints the history of a
  * failing seed.
  */
 import { expect, test } from "vitest";
