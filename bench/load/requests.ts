@@ -9,7 +9,7 @@ import { Random } from "../../src/testing/random.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 
 export const ROOT = "/bench";
-export const CHILDREN = 10_000;
+const CHILDREN = 10_000;
 const PARENT_OF_MANY = "/bench-children";
 const PARENT_OF_EPHEMERALS = "/bench-ephemerals";
 const PARENT_OF_SEQUENCE = "/bench-sequence";
