@@ -32,7 +32,7 @@ await cost.ask({ clientPort, ...others, prepared }, async () => {
   clients.push(client);
   return client;
 });
-// The last wait of the witness ends before the connections close.
+// The last wait of the well-behaved client ends before the connections close.
 await sleep(200);
 const ended = clients.filter((client) => client.closed).length;
 process.send?.({ errors: [...errors], connections: clients.length, ended }, () => process.exit(0));

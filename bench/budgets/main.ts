@@ -16,7 +16,7 @@ import { residentBytes } from "../load/process-usage.ts";
 import { percentile } from "../measurement.ts";
 import { COSTS, type Cost, type Place } from "./costs/index.ts";
 import { measureFairness } from "./fairness.ts";
-import { type Testimony, Witness } from "./well-behaved-client.ts";
+import { type Waits, WellBehavedClient } from "./well-behaved-client.ts";
 
 const command = commandLine(
   "npm run tool -- budgets",
@@ -114,18 +114,18 @@ async function compare(
 }
 
 async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
-  // The witness needs little CPU, but must not be delayed by busy processes.
+  // The well-behaved client needs little CPU, but must not be delayed by busy processes.
   prioritize(constants.priority.PRIORITY_HIGHEST);
   const leader = await ensemble.leader();
   const others = ensemble.servers.filter((server) => server !== leader && server.id !== cost.observer);
   const asked = others[0] ?? leader;
   const witnessed = cost.atFollower ? [...others, leader] : [leader, ...others];
-  const witness = await Witness.start(
+  const client = await WellBehavedClient.start(
     witnessed.map(({ clientPort }) => clientPort),
     (cost.atFollower ? asked : leader).pid,
   );
   await sleep(1000);
-  const calm = witness.testify();
+  const calm = client.takeWaits();
   const pids = ensemble.servers.map(({ pid }) => pid);
   const before = residentOf(pids);
   let most = before;
@@ -139,24 +139,24 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   let prepared = false;
   const answers = await ask(cost, place, () => {
     prepared = true;
-    witness.testify();
+    client.takeWaits();
   });
-  const untilEnd = prepared ? witness.testify() : null;
+  const untilEnd = prepared ? client.takeWaits() : null;
   const seconds = (performance.now() - startedMs) / 1000;
   await sleep(SETTLE_MS);
-  const testimony = untilEnd ?? witness.testify();
+  const waits = untilEnd ?? client.takeWaits();
   clearInterval(sampling);
   const after = residentOf(pids);
-  await witness.leave();
+  await client.leave();
   prioritize(constants.priority.PRIORITY_NORMAL);
   const running = ensemble.running.length === ensemble.servers.length;
-  const fair = isFair(testimony) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
+  const fair = isFair(waits) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
   const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);
   printResult(
     fair,
     cost.name,
-    `waits ${shown(testimony)} (calm ${shown(calm)}), lost ${testimony.lostConnections}, ` +
-      `unanswered ${testimony.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ${seconds.toFixed(1)} s, ` +
+    `waits ${shown(waits)} (calm ${shown(calm)}), lost ${waits.lostConnections}, ` +
+      `unanswered ${waits.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ${seconds.toFixed(1)} s, ` +
       `${running ? "" : "A SERVER ENDED, "}${answers === null ? "gave up" : `errors ${JSON.stringify(answers.errors)}, ${answers.ended} of ${answers.connections} disconnected`}`,
   );
   return fair;
@@ -166,12 +166,12 @@ function printResult(fair: boolean, name: string, details: string): void {
   process.stdout.write(`${formatRow([fair ? "ok" : "FAIL", name, details], [4, 20])}\n`);
 }
 
-function isFair({ workMs, unanswered, lostConnections }: Testimony): boolean {
+function isFair({ workMs, unanswered, lostConnections }: Waits): boolean {
   return lostConnections === 0 && unanswered === 0 && (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= MOST_WAIT_MS;
 }
 
 /** The 99th percentile and the maximum. */
-function shown({ workMs, waitsMs }: Testimony): string {
+function shown({ workMs, waitsMs }: Waits): string {
   const [work, waits] = [workMs, waitsMs].map((values) => {
     const p99 = percentile(values, 99) || 0;
     return `${p99.toFixed(0)}/${(values.at(-1) ?? 0).toFixed(0)}`;

@@ -10,9 +10,9 @@ const EVERY_MS = 50;
 const PING_EVERY_MS = 1300;
 const SESSION_TIMEOUT_MS = 4000;
 const PINGING_SESSIONS = 10;
-const PATH = "/witness";
+const PATH = "/well-behaved";
 
-export interface Testimony {
+export interface Waits {
   /** Milliseconds between a request and its answer, sorted. */
   readonly waitsMs: readonly number[];
   /**
@@ -25,7 +25,7 @@ export interface Testimony {
   readonly lostConnections: number;
 }
 
-export class Witness {
+export class WellBehavedClient {
   readonly #sessions: TcpClient[] = [];
   readonly #sent = new Map<number, { readonly atMs: number; readonly workMs: number }>();
   readonly #pid: number;
@@ -40,33 +40,33 @@ export class Witness {
   }
 
   /** Reads and writes at the first port, which belongs to the process `pid`; sends pings to all ports. */
-  static async start(ports: readonly number[], pid: number): Promise<Witness> {
-    const witness = new Witness(pid);
+  static async start(ports: readonly number[], pid: number): Promise<WellBehavedClient> {
+    const client = new WellBehavedClient(pid);
     for (let i = 0; i <= PINGING_SESSIONS; i++) {
       const session = await TcpClient.open({
         port: ports[i % ports.length] as number,
         timeOut: SESSION_TIMEOUT_MS,
       });
-      session.onLost = () => void witness.#lost++;
-      witness.#sessions.push(session);
+      session.onLost = () => void client.#lost++;
+      client.#sessions.push(session);
     }
-    const [asking] = witness.#sessions as [TcpClient];
-    asking.onReply = ({ xid }) => witness.#answered(xid);
-    witness.#ask(asking, create(PATH));
-    witness.#timers.push(
+    const [asking] = client.#sessions as [TcpClient];
+    asking.onReply = ({ xid }) => client.#answered(xid);
+    client.#ask(asking, create(PATH));
+    client.#timers.push(
       setInterval(() => {
-        witness.#ask(asking, getData(PATH));
-        witness.#ask(asking, setData(PATH, "still here"));
+        client.#ask(asking, getData(PATH));
+        client.#ask(asking, setData(PATH, "still here"));
       }, EVERY_MS),
       setInterval(() => {
-        for (const session of witness.#sessions) session.ping();
+        for (const session of client.#sessions) session.ping();
       }, PING_EVERY_MS),
     );
-    return witness;
+    return client;
   }
 
   /** Returns the measurements since the last call. */
-  testify(): Testimony {
+  takeWaits(): Waits {
     const [waitsMs, workMs] = [sorted(this.#waitsMs), sorted(this.#workMs)];
     this.#waitsMs = [];
     this.#workMs = [];

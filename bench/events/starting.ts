@@ -6,10 +6,10 @@
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { median } from "../measurement.ts";
 import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
+import { median } from "../measurement.ts";
 import { stallsOf } from "../probe/probe-client.ts";
 import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";

@@ -1,9 +1,9 @@
 /**
  * The load generator. It runs in its own process, so that its CPU time can be distinguished from the servers'.
- * `runLoad` starts it, sends its mission as a message and receives the result as a message.
+ * `runLoad` starts it, sends its job as a message and receives the result as a message.
  */
 import { failover } from "./jobs/failover.ts";
-import type { FromGenerator, Mission, OutcomeOf, Stage } from "./jobs/job.ts";
+import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
 import { manySessions } from "./jobs/sessions.ts";
 import { load, prepare } from "./jobs/steady.ts";
 import { turns } from "./jobs/turns.ts";
@@ -15,7 +15,7 @@ function tell(message: FromGenerator): void {
   process.send?.(message, () => process.exit(0));
 }
 
-const stage: Stage = {
+const context: JobContext = {
   moment: (moment) =>
     new Promise((resolve) => {
       goOn = resolve;
@@ -24,30 +24,30 @@ const stage: Stage = {
   fail: (error) => tell({ failure: error.message }),
 };
 
-function run(mission: Mission): Promise<OutcomeOf[Mission["kind"]]> {
-  switch (mission.kind) {
+function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
+  switch (job.kind) {
     case "prepare":
-      return prepare(mission, stage);
+      return prepare(job, context);
     case "load":
-      return load(mission, stage);
+      return load(job, context);
     case "turns":
-      return turns(mission, stage);
+      return turns(job, context);
     case "fan-out":
-      return fanOut(mission, stage);
+      return fanOut(job, context);
     case "distinct-watches":
-      return distinctWatches(mission, stage);
+      return distinctWatches(job, context);
     case "sessions":
-      return manySessions(mission, stage);
+      return manySessions(job, context);
     case "failover":
-      return failover(mission, stage);
+      return failover(job, context);
   }
 }
 
-process.on("message", (message: Mission | "go on") => {
+process.on("message", (message: Job | "go on") => {
   if (message === "go on") return goOn();
   run(message).then(
     (outcome) => tell({ outcome }),
-    (error: Error) => stage.fail(error),
+    (error: Error) => context.fail(error),
   );
 });
 // The parent process has ended.

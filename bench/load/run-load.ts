@@ -1,8 +1,8 @@
-/** Starts the load generator's process, sends its mission and waits for the result. */
+/** Starts the load generator's process, sends its job and waits for the result. */
 
 import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
-import type { FromGenerator, Mission, Moment, OutcomeOf } from "./jobs/job.ts";
+import type { FromGenerator, Job, Moment, OutcomeOf } from "./jobs/job.ts";
 
 const GENERATOR = fileURLToPath(new URL("./generator.js", import.meta.url));
 /** Time limit in ms for everything of unknown duration: creating znodes, opening sessions. */
@@ -13,15 +13,15 @@ const PER_SESSION_MS = 20;
 type Acts = { readonly [M in Moment]?: () => Promise<void> | void };
 
 /**
- * @param acts actions at certain moments of the mission, which waits for them
+ * @param acts actions at certain moments of the job, which waits for them
  * @throws Error if a session failed, or the load did not end in time
  */
-export async function runLoad<M extends Mission>(mission: M, acts: Acts = {}): Promise<OutcomeOf[M["kind"]]> {
+export async function runLoad<M extends Job>(job: M, acts: Acts = {}): Promise<OutcomeOf[M["kind"]]> {
   const child = execaNode(GENERATOR, {
     stdio: "inherit",
     ipc: true,
-    ipcInput: mission as object,
-    timeout: Math.ceil(givenMs(mission)),
+    ipcInput: job as object,
+    timeout: Math.ceil(givenMs(job)),
     reject: false,
   });
   // Leaving the loop closes the channel, which ends the generator.
@@ -36,10 +36,10 @@ export async function runLoad<M extends Mission>(mission: M, acts: Acts = {}): P
   throw new Error(timedOut ? "The load does not come to its end" : `The load generator ended with code ${exitCode}`);
 }
 
-function givenMs(mission: Mission): number {
-  if (mission.kind === "load") return mission.warmUpMs + mission.windowMs + PATIENCE_MS;
-  if (mission.kind === "turns") return mission.loads.length * PATIENCE_MS;
-  if (mission.kind === "sessions") return mission.holdMs + mission.count * PER_SESSION_MS + PATIENCE_MS;
-  if (mission.kind === "fan-out") return mission.watchers * PER_SESSION_MS + PATIENCE_MS;
+function givenMs(job: Job): number {
+  if (job.kind === "load") return job.warmUpMs + job.windowMs + PATIENCE_MS;
+  if (job.kind === "turns") return job.loads.length * PATIENCE_MS;
+  if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + PATIENCE_MS;
+  if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + PATIENCE_MS;
   return PATIENCE_MS;
 }

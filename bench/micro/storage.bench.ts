@@ -15,8 +15,8 @@ import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
 import { Storage } from "../../src/server/persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageFact } from "../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../src/server/tree/database.ts";
-import { percentile } from "../measurement.ts";
 import { OPEN } from "../../src/testing/support/raw-requests.ts";
+import { percentile } from "../measurement.ts";
 
 const command = commandLine(
   "node build/bench/micro/storage.bench.js",

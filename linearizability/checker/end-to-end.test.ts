@@ -14,7 +14,7 @@ import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import type { Conversation } from "../cluster/interactive-program.ts";
+import type { InteractiveProgram } from "../cluster/interactive-program.ts";
 import { zoetrope, zoetropeConversation } from "../cluster/launch.ts";
 import { HISTORY_FILE, type Line } from "../history/format.ts";
 import { openRun, serverPath } from "../history/run-folder.ts";
@@ -112,7 +112,7 @@ function command(...args: string[]) {
 
 beforeAll(async () => {
   const options = { plan: PLAN, directory: original, signal: new AbortController().signal };
-  const backups: Conversation[] = [];
+  const backups: InteractiveProgram[] = [];
   const started = (): void => {
     backups.push(zoetropeConversation("backup", join(serverPath(original, 2), "data"), join(folder, "backup")));
   };

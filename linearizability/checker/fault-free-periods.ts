@@ -50,7 +50,7 @@ export function outagesOf({ operations, endedAt }: History): { readonly from: nu
   return outages;
 }
 
-export class Quiet {
+export class FaultFreePeriods {
   readonly #bands: readonly { readonly from: number; readonly to: number }[];
 
   /** `graceUs`: how long after a fault its consequences are still to be expected. `more`: other disturbances. */

@@ -6,7 +6,7 @@
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { GrantedTime } from "./cpu-adjusted-clock.ts";
+import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
 import { Ensemble } from "./ensemble.ts";
 import { apacheLauncher, entryOf, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { Network } from "./network/network.ts";
@@ -60,7 +60,7 @@ export class Cluster extends Ensemble {
   /** Sentences about servers that ended unexpectedly. */
   readonly crashes: string[] = [];
   /** Of the servers, and of the clients in this process. */
-  readonly time = new GrantedTime(() => [
+  readonly time = new CpuAdjustedClock(() => [
     process.pid,
     ...this.servers.filter(({ healthy }) => healthy).map(({ pid }) => pid),
   ]);

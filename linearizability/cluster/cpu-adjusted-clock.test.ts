@@ -1,7 +1,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { execa } from "execa";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { GrantedTime } from "./cpu-adjusted-clock.ts";
+import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
 
 test("the clock runs while processes sleep, but not while they wait for a processor", async () => {
   // All run on one processor; the starved one has a lower priority than the one that keeps it busy.
@@ -14,7 +14,7 @@ test("the clock runs while processes sleep, but not while they wait for a proces
   const starved = start("19", "while :; do :; done");
   start("0", "while :; do :; done");
   await wait(300);
-  const [own, theirs] = [new GrantedTime(() => [sleeping]), new GrantedTime(() => [starved])];
+  const [own, theirs] = [new CpuAdjustedClock(() => [sleeping]), new CpuAdjustedClock(() => [starved])];
   for (const time of [own, theirs]) time.nowMs();
   await wait(500);
   // The kernel adds a wait when it ends, which may take more than one interval if other processes are busy too.

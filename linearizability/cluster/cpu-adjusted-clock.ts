@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
  * A clock that stops while one of the run's processes is ready to run but waits for a processor. Time limits for a
  * healthy ensemble use it, so that a busy machine is not mistaken for a hanging server.
  */
-export class GrantedTime {
+export class CpuAdjustedClock {
   readonly #pids: () => readonly number[];
   #waited = new Map<number, number>();
   #atMs = performance.now();

@@ -7,7 +7,7 @@ export interface ConversationOptions {
   readonly timeoutMs?: number;
 }
 
-export class Conversation implements AsyncDisposable {
+export class InteractiveProgram implements AsyncDisposable {
   readonly #child;
   readonly #timeoutMs: number;
   #output = "";

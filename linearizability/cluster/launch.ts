@@ -4,7 +4,7 @@ import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { apacheClassPath, apacheTlsClassPath } from "./installed.ts";
-import { Conversation } from "./interactive-program.ts";
+import { InteractiveProgram } from "./interactive-program.ts";
 
 export type ServerKind = "zoetrope" | "apache";
 
@@ -82,12 +82,12 @@ export async function zoetrope(...args: readonly string[]): Promise<CommandResul
 }
 
 /** Starts a command that runs until it is stopped. */
-export function zoetropeConversation(...args: readonly string[]): Conversation {
-  return new Conversation(EXECUTABLE, args, { timeoutMs: 30_000 });
+export function zoetropeConversation(...args: readonly string[]): InteractiveProgram {
+  return new InteractiveProgram(EXECUTABLE, args, { timeoutMs: 30_000 });
 }
 
 /** Apache ZooKeeper's own shell, unmodified. */
-export function apacheShell(classPath: string, options: readonly string[]): Conversation {
+export function apacheShell(classPath: string, options: readonly string[]): InteractiveProgram {
   const java = ["-Xmx64m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"];
-  return new Conversation("java", [...java, "-cp", classPath, "org.apache.zookeeper.ZooKeeperMain", ...options]);
+  return new InteractiveProgram("java", [...java, "-cp", classPath, "org.apache.zookeeper.ZooKeeperMain", ...options]);
 }

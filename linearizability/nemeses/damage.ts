@@ -17,7 +17,7 @@ import {
 import { basename, join } from "node:path";
 import type { Random } from "../../src/testing/random.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
-import type { Field, Nemesis } from "./nemesis.ts";
+import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 /** Time in ms for a damaged server to start serving; after that it gets an empty directory. */
@@ -27,48 +27,48 @@ const SYNCED_WITHIN_MS = 30_000;
 /** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
 type Damage = (member: ServerProcess, random: Random) => string | null;
 
-async function damaged(field: Field, kind: string, damage: Damage): Promise<void> {
-  const member = field.random.chance(0.4) ? await field.leader() : await field.follower();
+async function damaged(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
+  const member = context.random.chance(0.4) ? await context.leader() : await context.follower();
   // All other servers must have all data before this one loses any.
-  if (!(await everybodyServes(field, SYNCED_WITHIN_MS))) return;
+  if (!(await everybodyServes(context, SYNCED_WITHIN_MS))) return;
   let done: string | null = null;
-  await field.fault([member.id], `${kind} of server ${member.id} while it is down`, {
+  await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
     inject: async () => {
       member.heldDown = true;
       member.excused = "its files are damaged";
       await member.kill();
-      done = damage(member, field.random);
+      done = damage(member, context.random);
     },
     during: async () => {
-      field.point([member.id], `server ${member.id}: ${done ?? "nothing to damage"}`);
-      await field.hold(field.random.int(100, 1500));
+      context.point([member.id], `server ${member.id}: ${done ?? "nothing to damage"}`);
+      await context.hold(context.random.int(100, 1500));
       member.start();
-      if (await serves(field, member, PATIENCE_MS)) return;
+      if (await serves(context, member, PATIENCE_MS)) return;
       // The server refuses to start with these files, and the operator replaces them by an empty directory.
-      field.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
+      context.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
       await member.kill();
       setAside(member);
     },
     heal: async () => {
       member.excused = null;
       startAll([member]);
-      await everybodyServes(field, SYNCED_WITHIN_MS);
+      await everybodyServes(context, SYNCED_WITHIN_MS);
     },
   });
 }
 
-async function everybodyServes(field: Field, timeoutMs: number): Promise<boolean> {
-  return field.cluster.serves(timeoutMs).then(
+async function everybodyServes(context: NemesisContext, timeoutMs: number): Promise<boolean> {
+  return context.cluster.serves(timeoutMs).then(
     () => true,
     () => false,
   );
 }
 
-async function serves(field: Field, member: ServerProcess, timeoutMs: number): Promise<boolean> {
+async function serves(context: NemesisContext, member: ServerProcess, timeoutMs: number): Promise<boolean> {
   const untilMs = performance.now() + timeoutMs;
-  while (member.running && performance.now() < untilMs && !field.over) {
-    if ((await field.cluster.lastZxid(member)) !== null) return true;
-    await field.hold(100);
+  while (member.running && performance.now() < untilMs && !context.over) {
+    if ((await context.cluster.lastZxid(member)) !== null) return true;
+    await context.hold(100);
   }
   return false;
 }
@@ -215,7 +215,7 @@ const wiped: Damage = (member) => {
 };
 
 function nemesis(name: string, about: string, kind: string, damage: Damage): Nemesis {
-  return { name, about, kind: "process", exclusive: true, strike: (field) => damaged(field, kind, damage) };
+  return { name, about, kind: "process", exclusive: true, strike: (context) => damaged(context, kind, damage) };
 }
 
 export const DAMAGE_NEMESES: readonly Nemesis[] = [

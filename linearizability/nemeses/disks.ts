@@ -5,21 +5,21 @@ import { execaSync } from "execa";
 import { fillDisk, freeDisk } from "../cluster/disk/fill-disk.ts";
 import { injectIntoSyncs, straceLacks } from "../cluster/disk/strace.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
-import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
+import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 const needsStrace = (): string | null => straceLacks();
 
-async function slowSyncs(field: Field, members: readonly ServerProcess[], holdMs: number): Promise<void> {
-  const delayMs = field.random.int(100, 400);
+async function slowSyncs(context: NemesisContext, members: readonly ServerProcess[], holdMs: number): Promise<void> {
+  const delayMs = context.random.int(100, 400);
   const lifts: (() => Promise<void>)[] = [];
-  await field.fault(ids(members), `every write to the disk of ${named(members)} takes ${delayMs} ms more`, {
+  await context.fault(ids(members), `every write to the disk of ${named(members)} takes ${delayMs} ms more`, {
     inject: async () => {
       for (const member of members) {
         if (member.healthy) lifts.push((await injectIntoSyncs(member, `delay_enter=${delayMs * 1000}`)).lift);
       }
     },
-    during: () => field.hold(holdMs),
+    during: () => context.hold(holdMs),
     heal: () => Promise.all(lifts.map((lift) => lift())),
   });
 }
@@ -29,7 +29,7 @@ const slowFollower: Nemesis = {
   about: "a follower's disk is slow",
   kind: "process",
   lacks: needsStrace,
-  strike: async (field, holdMs) => slowSyncs(field, [await field.follower()], holdMs),
+  strike: async (context, holdMs) => slowSyncs(context, [await context.follower()], holdMs),
 };
 
 const slowLeader: Nemesis = {
@@ -37,7 +37,7 @@ const slowLeader: Nemesis = {
   about: "the leader's disk is slow",
   kind: "process",
   lacks: needsStrace,
-  strike: async (field, holdMs) => slowSyncs(field, [await field.leader()], holdMs),
+  strike: async (context, holdMs) => slowSyncs(context, [await context.leader()], holdMs),
 };
 
 const slowMajority: Nemesis = {
@@ -45,9 +45,9 @@ const slowMajority: Nemesis = {
   about: "more than half of the disks are slow, and so is every write",
   kind: "process",
   lacks: needsStrace,
-  strike: (field, holdMs) => {
-    const members = field.random.shuffled(field.cluster.servers).slice(0, field.cluster.quorum);
-    return slowSyncs(field, members, holdMs);
+  strike: (context, holdMs) => {
+    const members = context.random.shuffled(context.cluster.servers).slice(0, context.cluster.quorum);
+    return slowSyncs(context, members, holdMs);
   },
 };
 
@@ -56,17 +56,17 @@ const failingSync: Nemesis = {
   about: "writes and syncs fail on one server, which must not acknowledge the affected txns",
   kind: "process",
   lacks: needsStrace,
-  strike: async (field, holdMs) => {
-    const member = field.random.chance(0.5) ? await field.leader() : await field.follower();
+  strike: async (context, holdMs) => {
+    const member = context.random.chance(0.5) ? await context.leader() : await context.follower();
     if (!member.healthy) return;
     let lift: () => Promise<void> = async () => {};
-    await field.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
+    await context.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
       inject: async () => {
         member.excused = "its disk fails";
         member.heldDown = true;
         lift = (await injectIntoSyncs(member, "error=EIO")).lift;
       },
-      during: () => field.hold(holdMs),
+      during: () => context.hold(holdMs),
       heal: async () => {
         await lift();
         member.excused = null;
@@ -108,15 +108,15 @@ const fullDisk: Nemesis = {
       onSmallDisk.delete(member);
     }
   },
-  strike: async (field, holdMs) => {
-    const member = field.cluster.servers.find((one) => onSmallDisk.has(one));
+  strike: async (context, holdMs) => {
+    const member = context.cluster.servers.find((one) => onSmallDisk.has(one));
     if (member === undefined) throw new Error("No server has a small disk");
-    await field.fault([member.id], `the disk of server ${member.id} is full`, {
+    await context.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {
         member.excused = "its disk is full";
         fillDisk(member.filesDir);
       },
-      during: () => field.hold(holdMs),
+      during: () => context.hold(holdMs),
       heal: () => {
         freeDisk(member.filesDir);
         member.excused = null;

@@ -8,14 +8,14 @@ const snapshots: Nemesis = {
   about: "frequent snapshots and few committed txns in memory, so that a restarted server receives the whole tree",
   kind: "process",
   settings: { snapCount: "60", commitLogCount: "20" },
-  strike: async (field, holdMs) => {
-    const members = field.random.chance(0.3) ? [await field.leader()] : field.minority();
-    await field.fault(ids(members), `${named(members)} away for many snapshots`, {
+  strike: async (context, holdMs) => {
+    const members = context.random.chance(0.3) ? [await context.leader()] : context.minority();
+    await context.fault(ids(members), `${named(members)} away for many snapshots`, {
       inject: async () => {
         for (const member of members) member.heldDown = true;
-        await Promise.all(members.map((member) => (field.random.chance(0.5) ? member.kill() : member.stop())));
+        await Promise.all(members.map((member) => (context.random.chance(0.5) ? member.kill() : member.stop())));
       },
-      during: () => field.hold(holdMs),
+      during: () => context.hold(holdMs),
       heal: () => startAll(members),
     });
   },
@@ -30,14 +30,14 @@ const endOfEpoch: Nemesis = {
     const left = random.int(0, 3);
     for (const member of members) seedDataDir(member.filesDir, nearEndOfEpoch(1, left));
   },
-  strike: async (field, holdMs) => {
-    const leader = await field.leader();
-    await field.fault([leader.id], `the leader ${leader.id} restarted`, {
+  strike: async (context, holdMs) => {
+    const leader = await context.leader();
+    await context.fault([leader.id], `the leader ${leader.id} restarted`, {
       inject: async () => {
         leader.heldDown = true;
         await leader.kill();
       },
-      during: () => field.hold(holdMs),
+      during: () => context.hold(holdMs),
       heal: () => startAll([leader]),
     });
   },

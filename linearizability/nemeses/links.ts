@@ -1,7 +1,7 @@
 /** Faults of links: slow, uneven, silent, or broken in the middle of a message. */
 import type { Link } from "../cluster/network/link.ts";
 import type { Disturbance } from "../cluster/network/wire.ts";
-import type { Field, Nemesis } from "./nemesis.ts";
+import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
 interface Plan {
   readonly targets: readonly number[];
@@ -13,17 +13,17 @@ interface Plan {
 }
 
 async function disturb(
-  field: Field,
+  context: NemesisContext,
   { targets, detail, links, disturbance, reset }: Plan,
   holdMs: number,
 ): Promise<void> {
   let lift: (() => void)[] = [];
-  await field.fault(targets, detail, {
+  await context.fault(targets, detail, {
     inject: () => {
       lift = links.flatMap((link) => [link.forth.disturb(disturbance), link.back.disturb(disturbance)]);
       if (reset === true) for (const link of links) link.reset();
     },
-    during: () => field.hold(holdMs),
+    during: () => context.hold(holdMs),
     heal: () => {
       for (const one of lift) one();
     },
@@ -31,15 +31,16 @@ async function disturb(
 }
 
 /** Links of one server or of all, with or without those of clients. */
-function some(field: Field): {
+function some(context: NemesisContext): {
   readonly links: readonly Link[];
   readonly targets: readonly number[];
   readonly where: string;
 } {
-  const { network, servers: members, ids } = field.cluster;
-  const clients = field.random.chance(0.5) ? network.clientLinks : [];
-  if (field.random.chance(0.4)) return { links: [...network.peerLinks, ...clients], targets: ids, where: "everywhere" };
-  const { id } = field.random.pick(members);
+  const { network, servers: members, ids } = context.cluster;
+  const clients = context.random.chance(0.5) ? network.clientLinks : [];
+  if (context.random.chance(0.4))
+    return { links: [...network.peerLinks, ...clients], targets: ids, where: "everywhere" };
+  const { id } = context.random.pick(members);
   const links = [...network.peerLinks, ...clients].filter((link) => link.from === id || link.to === id);
   return { links, targets: [id], where: `at server ${id}` };
 }
@@ -48,12 +49,12 @@ const slow: Nemesis = {
   name: "slow-links",
   about: "links with latency and low bandwidth",
   kind: "network",
-  strike: (field, holdMs) => {
-    const { links, targets, where } = some(field);
-    const delayMs = field.random.int(20, 120);
-    const bytesPerSecond = field.random.chance(0.5) ? field.random.int(60_000, 300_000) : 0;
+  strike: (context, holdMs) => {
+    const { links, targets, where } = some(context);
+    const delayMs = context.random.int(20, 120);
+    const bytesPerSecond = context.random.chance(0.5) ? context.random.int(60_000, 300_000) : 0;
     const detail = `${delayMs} ms late${bytesPerSecond > 0 ? `, ${bytesPerSecond} B/s` : ""} ${where}`;
-    return disturb(field, { targets, detail, links, disturbance: { delayMs, bytesPerSecond } }, holdMs);
+    return disturb(context, { targets, detail, links, disturbance: { delayMs, bytesPerSecond } }, holdMs);
   },
 };
 
@@ -61,11 +62,11 @@ const jitter: Nemesis = {
   name: "jitter",
   about: "each segment has a different latency",
   kind: "network",
-  strike: (field, holdMs) => {
-    const { links, targets, where } = some(field);
-    const jitterMs = field.random.int(50, 400);
+  strike: (context, holdMs) => {
+    const { links, targets, where } = some(context);
+    const jitterMs = context.random.int(50, 400);
     const detail = `up to ${jitterMs} ms late ${where}`;
-    return disturb(field, { targets, detail, links, disturbance: { jitterMs } }, holdMs);
+    return disturb(context, { targets, detail, links, disturbance: { jitterMs } }, holdMs);
   },
 };
 
@@ -73,8 +74,8 @@ const halfOpen: Nemesis = {
   name: "half-open",
   about: "connections are accepted but never served",
   kind: "network",
-  strike: (field, holdMs) => {
-    const { links, targets, where } = some(field);
+  strike: (context, holdMs) => {
+    const { links, targets, where } = some(context);
     const plan = {
       targets,
       detail: `half-open connections ${where}`,
@@ -82,7 +83,7 @@ const halfOpen: Nemesis = {
       disturbance: { halfOpen: true },
       reset: true,
     };
-    return disturb(field, plan, holdMs);
+    return disturb(context, plan, holdMs);
   },
 };
 
@@ -90,13 +91,13 @@ const resetMidFrame: Nemesis = {
   name: "reset-mid-frame",
   about: "each connection is reset once, in the middle of a frame",
   kind: "network",
-  strike: async (field) => {
-    for (let round = 0; round < 3 && !field.over; round++) {
-      const { links, targets, where } = some(field);
+  strike: async (context) => {
+    for (let round = 0; round < 3 && !context.over; round++) {
+      const { links, targets, where } = some(context);
       // Most frames have 20 to 150 bytes, so few cuts are exactly between two frames.
-      const disturbance = { cutAfterBytes: () => field.random.int(1, 3000) };
-      await disturb(field, { targets, detail: `resets in mid-frame ${where}`, links, disturbance }, 600);
-      await field.hold(field.random.int(500, 1500));
+      const disturbance = { cutAfterBytes: () => context.random.int(1, 3000) };
+      await disturb(context, { targets, detail: `resets in mid-frame ${where}`, links, disturbance }, 600);
+      await context.hold(context.random.int(500, 1500));
     }
   },
 };
@@ -105,12 +106,12 @@ const tornFrames: Nemesis = {
   name: "torn-frames",
   about: "no connection carries more than a few hundred bytes before it breaks",
   kind: "network",
-  strike: (field, holdMs) => {
-    const { network, servers: members } = field.cluster;
-    const { id } = field.random.pick(members);
+  strike: (context, holdMs) => {
+    const { network, servers: members } = context.cluster;
+    const { id } = context.random.pick(members);
     const links = [...network.peerLinks, ...network.clientLinks].filter((link) => link.from === id || link.to === id);
-    const disturbance = { cutAfterBytes: () => field.random.int(1, 600) };
-    return disturb(field, { targets: [id], detail: `torn frames at server ${id}`, links, disturbance }, holdMs);
+    const disturbance = { cutAfterBytes: () => context.random.int(1, 600) };
+    return disturb(context, { targets: [id], detail: `torn frames at server ${id}`, links, disturbance }, holdMs);
   },
 };
 
@@ -118,10 +119,10 @@ const byteByByte: Nemesis = {
   name: "byte-by-byte",
   about: "frames arrive one byte at a time",
   kind: "network",
-  strike: (field, holdMs) => {
-    const { links, targets, where } = some(field);
+  strike: (context, holdMs) => {
+    const { links, targets, where } = some(context);
     return disturb(
-      field,
+      context,
       { targets, detail: `one byte at a time ${where}`, links, disturbance: { sliceBytes: 1 } },
       holdMs,
     );

@@ -9,7 +9,7 @@ import type { Random } from "../../src/testing/random.ts";
 import { killTraced, noteWrites, straceLacks } from "../cluster/disk/strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "../cluster/disk/unsynced.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
-import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
+import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 const NOTES = "writes.strace";
@@ -18,14 +18,14 @@ function notesOf(member: ServerProcess): string {
   return join(member.directory, NOTES);
 }
 
-async function powerFailure(field: Field, members: readonly ServerProcess[], holdMs: number): Promise<void> {
-  await field.fault(ids(members), `power failure at ${named(members)}`, {
+async function powerFailure(context: NemesisContext, members: readonly ServerProcess[], holdMs: number): Promise<void> {
+  await context.fault(ids(members), `power failure at ${named(members)}`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
       await Promise.all(members.map(killTraced));
-      for (const member of members) field.point([member.id], lose(member, field.random));
+      for (const member of members) context.point([member.id], lose(member, context.random));
     },
-    during: () => field.hold(holdMs),
+    during: () => context.hold(holdMs),
     heal: () => startAll(members),
   });
 }
@@ -77,10 +77,10 @@ export const LOST_WRITES_NEMESES: readonly Nemesis[] = [
     lacks: ({ kind }) => (kind === "zoetrope" ? straceLacks() : "only positional writes to the log can be followed"),
     prepare: watchWrites,
     cleanUp: forget,
-    strike: async (field, holdMs) => {
-      const all = field.random.chance(0.6);
-      const members = all ? field.cluster.servers : [await field.leader()];
-      await powerFailure(field, members, all ? holdMs / 3 : holdMs);
+    strike: async (context, holdMs) => {
+      const all = context.random.chance(0.6);
+      const members = all ? context.cluster.servers : [await context.leader()];
+      await powerFailure(context, members, all ? holdMs / 3 : holdMs);
     },
   },
 ];

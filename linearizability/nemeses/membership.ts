@@ -5,7 +5,7 @@ import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { PEER_PORTS } from "../cluster/network/network.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
-import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
+import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 const UNKNOWN_PEERS = 6;
@@ -14,13 +14,17 @@ const UNKNOWN_PEERS = 6;
  * Restarts servers one after the other with another configuration, some by kill -9 and some before the previous one
  * serves again.
  */
-async function restartWith(field: Field, members: readonly ServerProcess[], listed: readonly number[]): Promise<void> {
-  for (const member of field.random.shuffled(members)) {
+async function restartWith(
+  context: NemesisContext,
+  members: readonly ServerProcess[],
+  listed: readonly number[],
+): Promise<void> {
+  for (const member of context.random.shuffled(members)) {
     member.heldDown = true;
-    await (field.random.chance(0.5) ? member.kill() : member.stop());
-    field.cluster.setMembers(member, listed);
+    await (context.random.chance(0.5) ? member.kill() : member.stop());
+    context.cluster.setMembers(member, listed);
     startAll([member]);
-    if (field.random.chance(0.7)) await field.hold(field.random.int(500, 2500));
+    if (context.random.chance(0.7)) await context.hold(context.random.int(500, 2500));
   }
 }
 
@@ -32,21 +36,21 @@ const resize: Nemesis = {
   changesLeader: true,
   exclusive: true,
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
-  strike: async (field, holdMs) => {
-    const { cluster, random } = field;
+  strike: async (context, holdMs) => {
+    const { cluster, random } = context;
     const shuffled = random.shuffled(cluster.servers);
     const [staying, leaving] = [shuffled.slice(0, cluster.quorum), shuffled.slice(cluster.quorum)];
-    await field.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
+    await context.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
       inject: async () => {
-        await restartWith(field, staying, ids(staying));
+        await restartWith(context, staying, ids(staying));
         for (const member of leaving) member.heldDown = true;
         await Promise.all(leaving.map((member) => member.stop()));
       },
-      during: () => field.hold(holdMs / 2),
+      during: () => context.hold(holdMs / 2),
       heal: async () => {
-        for (const member of leaving) field.cluster.setMembers(member);
+        for (const member of leaving) context.cluster.setMembers(member);
         startAll(leaving);
-        await restartWith(field, staying, cluster.ids);
+        await restartWith(context, staying, cluster.ids);
       },
     });
     await cluster.serves(20_000).catch(() => {});
@@ -58,18 +62,18 @@ const unknownPeers: Nemesis = {
   about:
     "foreign connections to the ports between servers: random bytes, ids of running servers, impossible epochs and rounds",
   kind: "network",
-  strike: async (field, holdMs) => {
-    const { cluster, random } = field;
+  strike: async (context, holdMs) => {
+    const { cluster, random } = context;
     const one = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
       const { ports } = random.pick(cluster.servers);
       await exchange(ports[port], [invalidMessage(port, cluster.ids, random)], 300);
     };
-    await field.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
+    await context.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
       inject: () => {},
       during: async () => {
         const untilMs = performance.now() + holdMs;
-        while (!field.over && performance.now() < untilMs)
+        while (!context.over && performance.now() < untilMs)
           await Promise.all(Array.from({ length: UNKNOWN_PEERS }, one));
       },
       heal: () => {},

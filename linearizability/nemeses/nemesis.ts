@@ -8,7 +8,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
 import type { Recorder } from "../run/recorder.ts";
-import type { Stage } from "../workloads/workload-context.ts";
+import type { WorkloadContext } from "../workloads/workload-context.ts";
 
 export interface Nemesis {
   readonly name: string;
@@ -31,12 +31,12 @@ export interface Nemesis {
   readonly prepare?: (members: readonly ServerProcess[], random: Random) => Promise<void>;
   /** Called after the servers have ended for the last time. */
   readonly cleanUp?: (members: readonly ServerProcess[]) => Promise<void>;
-  readonly strike: (field: Field, holdMs: number) => Promise<void>;
+  readonly strike: (context: NemesisContext, holdMs: number) => Promise<void>;
 }
 
-export interface FieldOptions {
+export interface NemesisContextOptions {
   readonly cluster: Cluster;
-  readonly stage: Stage;
+  readonly workloadContext: WorkloadContext;
   readonly recorder: Recorder;
   readonly random: Random;
   readonly nemesis: string;
@@ -46,15 +46,15 @@ export interface FieldOptions {
 }
 
 /** Context of one strike. */
-export class Field {
+export class NemesisContext {
   readonly cluster: Cluster;
-  readonly stage: Stage;
+  readonly workloadContext: WorkloadContext;
   readonly random: Random;
-  readonly #options: FieldOptions;
+  readonly #options: NemesisContextOptions;
 
-  constructor(options: FieldOptions) {
+  constructor(options: NemesisContextOptions) {
     this.cluster = options.cluster;
-    this.stage = options.stage;
+    this.workloadContext = options.workloadContext;
     this.random = options.random;
     this.#options = options;
   }

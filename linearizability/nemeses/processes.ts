@@ -1,19 +1,24 @@
 /** Faults of processes: killed, paused, or restarted one after the other. */
 import type { ServerProcess } from "../cluster/server-process.ts";
 import { SESSION_MS } from "../workloads/workload-context.ts";
-import { type Field, ids, type Nemesis, named } from "./nemesis.ts";
+import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Longer than any session timeout. */
 const PAST_SESSIONS_MS = SESSION_MS * 1.5;
 
 /** Sends SIGKILL; the servers are restarted after `holdMs`. */
-async function kill(field: Field, members: readonly ServerProcess[], what: string, holdMs: number): Promise<void> {
-  await field.fault(ids(members), `${named(members)} killed (${what})`, {
+async function kill(
+  context: NemesisContext,
+  members: readonly ServerProcess[],
+  what: string,
+  holdMs: number,
+): Promise<void> {
+  await context.fault(ids(members), `${named(members)} killed (${what})`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
       await Promise.all(members.map((member) => member.kill()));
     },
-    during: () => field.hold(holdMs),
+    during: () => context.hold(holdMs),
     heal: () => startAll(members),
   });
 }
@@ -25,13 +30,18 @@ export function startAll(members: readonly ServerProcess[]): void {
   }
 }
 
-async function pause(field: Field, members: readonly ServerProcess[], what: string, holdMs: number): Promise<void> {
+async function pause(
+  context: NemesisContext,
+  members: readonly ServerProcess[],
+  what: string,
+  holdMs: number,
+): Promise<void> {
   const alive = members.filter((member) => member.running);
-  await field.fault(ids(alive), `${named(alive)} paused (${what})`, {
+  await context.fault(ids(alive), `${named(alive)} paused (${what})`, {
     inject: () => {
       for (const member of alive) member.pause();
     },
-    during: () => field.hold(Math.max(holdMs, PAST_SESSIONS_MS)),
+    during: () => context.hold(Math.max(holdMs, PAST_SESSIONS_MS)),
     heal: () => {
       for (const member of alive) member.resume();
     },
@@ -42,7 +52,7 @@ const killOne: Nemesis = {
   name: "kill-one",
   about: "kill -9 of a follower",
   kind: "process",
-  strike: async (field, holdMs) => kill(field, [await field.follower()], "a follower", holdMs),
+  strike: async (context, holdMs) => kill(context, [await context.follower()], "a follower", holdMs),
 };
 
 const killLeader: Nemesis = {
@@ -50,7 +60,7 @@ const killLeader: Nemesis = {
   about: "kill -9 of the leader",
   kind: "process",
   changesLeader: true,
-  strike: async (field, holdMs) => kill(field, [await field.leader()], "the leader", holdMs),
+  strike: async (context, holdMs) => kill(context, [await context.leader()], "the leader", holdMs),
 };
 
 const killQuorum: Nemesis = {
@@ -58,10 +68,10 @@ const killQuorum: Nemesis = {
   about: "kill -9 of more than half of the servers, including the leader",
   kind: "process",
   changesLeader: true,
-  strike: async (field, holdMs) => {
-    const leader = await field.leader();
-    const others = field.random.shuffled(field.cluster.servers.filter((member) => member !== leader));
-    await kill(field, [leader, ...others.slice(0, field.cluster.quorum - 1)], "a quorum", holdMs / 2);
+  strike: async (context, holdMs) => {
+    const leader = await context.leader();
+    const others = context.random.shuffled(context.cluster.servers.filter((member) => member !== leader));
+    await kill(context, [leader, ...others.slice(0, context.cluster.quorum - 1)], "a quorum", holdMs / 2);
   },
 };
 
@@ -70,7 +80,7 @@ const killAll: Nemesis = {
   about: "kill -9 of every server at once",
   kind: "process",
   changesLeader: true,
-  strike: (field, holdMs) => kill(field, field.cluster.servers, "all at once", holdMs / 3),
+  strike: (context, holdMs) => kill(context, context.cluster.servers, "all at once", holdMs / 3),
 };
 
 const killLoop: Nemesis = {
@@ -78,12 +88,12 @@ const killLoop: Nemesis = {
   about: "kill -9 of the current leader, repeatedly while the ensemble recovers",
   kind: "process",
   changesLeader: true,
-  strike: async (field, holdMs) => {
-    for (let round = field.random.int(3, 5); round > 0 && !field.over; round--) {
-      const target = field.random.chance(0.7) ? await field.leader() : await field.follower();
-      await kill(field, [target], "during recovery", field.random.int(100, 900));
+  strike: async (context, holdMs) => {
+    for (let round = context.random.int(3, 5); round > 0 && !context.over; round--) {
+      const target = context.random.chance(0.7) ? await context.leader() : await context.follower();
+      await kill(context, [target], "during recovery", context.random.int(100, 900));
       // The next kill hits the server during its recovery, election or synchronization.
-      await field.hold(field.random.int(150, Math.max(400, holdMs / 5)));
+      await context.hold(context.random.int(150, Math.max(400, holdMs / 5)));
     }
   },
 };
@@ -93,21 +103,21 @@ const pauseLeader: Nemesis = {
   about: "the leader is paused for longer than the session timeout, then continues as if it still led",
   kind: "process",
   changesLeader: true,
-  strike: async (field, holdMs) => pause(field, [await field.leader()], "the leader", holdMs),
+  strike: async (context, holdMs) => pause(context, [await context.leader()], "the leader", holdMs),
 };
 
 const pauseOne: Nemesis = {
   name: "pause-one",
   about: "a follower is paused for longer than the session timeout",
   kind: "process",
-  strike: async (field, holdMs) => pause(field, [await field.follower()], "a follower", holdMs),
+  strike: async (context, holdMs) => pause(context, [await context.follower()], "a follower", holdMs),
 };
 
 const pauseAll: Nemesis = {
   name: "pause-all",
   about: "all servers are paused for longer than the session timeout",
   kind: "process",
-  strike: (field, holdMs) => pause(field, field.cluster.servers, "all", holdMs),
+  strike: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
 };
 
 const rollingRestart: Nemesis = {
@@ -115,20 +125,20 @@ const rollingRestart: Nemesis = {
   about: "all servers are restarted one after the other, the leader last",
   kind: "process",
   changesLeader: true,
-  strike: async (field) => {
-    const leader = await field.leader();
-    const order = [...field.random.shuffled(field.cluster.servers.filter((member) => member !== leader)), leader];
+  strike: async (context) => {
+    const leader = await context.leader();
+    const order = [...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)), leader];
     for (const member of order) {
-      if (field.over) return;
-      await field.fault([member.id], `${named([member])} restarted in order`, {
+      if (context.over) return;
+      await context.fault([member.id], `${named([member])} restarted in order`, {
         inject: () => {
           member.heldDown = true;
           return member.stop();
         },
-        during: () => field.hold(field.random.int(100, 600)),
+        during: () => context.hold(context.random.int(100, 600)),
         heal: () => startAll([member]),
       });
-      await field.cluster.serves(20_000).catch(() => {});
+      await context.cluster.serves(20_000).catch(() => {});
     }
   },
 };

@@ -1,11 +1,11 @@
 /** Runs nemeses: one strike at a time, or faults on processes, on the network and on clients at the same time. */
 import type { Random } from "../../src/testing/random.ts";
-import type { Field, Nemesis } from "./nemesis.ts";
+import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
 export interface Strike {
   readonly random: Random;
   readonly over: boolean;
-  readonly field: (nemesis: string) => Field;
+  readonly context: (nemesis: string) => NemesisContext;
   /** Waits; ends early when the run ends. */
   readonly rest: (ms: number) => Promise<void>;
   readonly say: (text: string) => void;
@@ -14,7 +14,7 @@ export interface Strike {
 /** If a fault cannot be injected, for example because there is no leader, this is reported and the run continues. */
 export async function attemptStrike(strike: Strike, nemesis: Nemesis, holdMs: number): Promise<void> {
   try {
-    await nemesis.strike(strike.field(nemesis.name), holdMs);
+    await nemesis.strike(strike.context(nemesis.name), holdMs);
   } catch (error) {
     strike.say(`${nemesis.name} did not come about: ${(error as Error).message.split("\n")[0]}`);
   }

@@ -3,7 +3,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ServerProcess } from "../cluster/server-process.ts";
 import { until } from "../cluster/until.ts";
-import { attempt, type Stage } from "../workloads/workload-context.ts";
+import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -14,21 +14,29 @@ const FILLER = 130;
 const CAUGHT_UP_WITHIN_MS = 20_000;
 
 /** @returns problems as sentences */
-export async function finalPhase(cluster: Cluster, stage: Stage, recorder: Recorder): Promise<string[]> {
-  const clients = await Promise.all(cluster.servers.map((member) => onlyOn(cluster, stage, member)));
+export async function finalPhase(
+  cluster: Cluster,
+  workloadContext: WorkloadContext,
+  recorder: Recorder,
+): Promise<string[]> {
+  const clients = await Promise.all(cluster.servers.map((member) => onlyOn(cluster, workloadContext, member)));
   const [first] = clients as [RecordedClient, ...RecordedClient[]];
   await attempt(() => first.zk.create("/final"));
   await Promise.all(Array.from({ length: FILLER }, (_, i) => attempt(() => first.zk.setData("/final", String(i)))));
   for (const client of clients) await readAll(client);
-  for (const client of clients) await stage.close(client);
+  for (const client of clients) await workloadContext.close(client);
   const findings = await sameZxid(cluster);
   return [...findings, ...(await sameDigests(cluster, recorder))];
 }
 
-async function onlyOn(cluster: Cluster, stage: Stage, member: ServerProcess): Promise<RecordedClient> {
+async function onlyOn(
+  cluster: Cluster,
+  workloadContext: WorkloadContext,
+  member: ServerProcess,
+): Promise<RecordedClient> {
   const link = cluster.network.clientLinks.find(({ to }) => to === member.id);
   if (link === undefined) throw new Error(`No link to server ${member.id}`);
-  const client = stage.open(stage.random(`final ${member.id}`), {
+  const client = workloadContext.open(workloadContext.random(`final ${member.id}`), {
     timeoutMs: 10_000,
     addresses: `127.0.0.1:${link.port}`,
   });

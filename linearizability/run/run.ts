@@ -11,11 +11,11 @@ import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest, type ServerLine } from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
-import { Field, type Nemesis } from "../nemeses/nemesis.ts";
+import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
 import { attemptStrike, everything, type Strike } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { vanishing } from "../workloads/vanishing.ts";
-import { type PrivateLinks, Stage } from "../workloads/workload-context.ts";
+import { type PrivateLinks, WorkloadContext } from "../workloads/workload-context.ts";
 import { finalPhase } from "./final-phase.ts";
 import { Recorder } from "./recorder.ts";
 import type { Tally } from "./tally.ts";
@@ -121,7 +121,7 @@ async function performed(options: RunOptions, scene: Scene): Promise<void> {
   await cluster.serves(SERVING_WITHIN_MS);
   const shared = await cluster.network.openClientLinks();
   const workloads = [...WORKLOADS.filter(({ name }) => plan.workloads.includes(name)), vanishing];
-  const stage = new Stage({
+  const workloadContext = new WorkloadContext({
     recorder,
     seed: plan.seed,
     load: plan.load,
@@ -131,27 +131,27 @@ async function performed(options: RunOptions, scene: Scene): Promise<void> {
     serverOf: (address) => cluster.network.serverOf(address),
     openLinks: async (): Promise<PrivateLinks> => privateLinks(await cluster.network.openClientLinks()),
   });
-  signal.addEventListener("abort", () => stage.stop(), { once: true });
-  const first = stage.open(stage.random("set up"));
-  for (const workload of workloads) await workload.setUp(stage, first);
-  await stage.close(first);
+  signal.addEventListener("abort", () => workloadContext.stop(), { once: true });
+  const first = workloadContext.open(workloadContext.random("set up"));
+  for (const workload of workloads) await workload.setUp(workloadContext, first);
+  await workloadContext.close(first);
 
   recorder.phase("load");
   say(`load: ${plan.workloads.join(", ")}`);
   let failure: unknown = null;
-  const load = Promise.all(workloads.map((workload) => workload.run(stage))).catch((error: unknown) => {
+  const load = Promise.all(workloads.map((workload) => workload.run(workloadContext))).catch((error: unknown) => {
     failure = error;
-    stage.stop();
+    workloadContext.stop();
   });
-  await faults(options, scene, stage);
+  await faults(options, scene, workloadContext);
   recorder.phase("heal");
   say("heal: no more faults");
-  await rest(stage.signal, plan.healMs);
-  stage.stop();
+  await rest(workloadContext.signal, plan.healMs);
+  workloadContext.stop();
   if (signal.aborted) return;
   await within(load, "clients wait for their last answers", scene);
   if (failure !== null) throw failure;
-  await within(stage.closeAll(), "clients wait for their sessions to be closed", scene);
+  await within(workloadContext.closeAll(), "clients wait for their sessions to be closed", scene);
 
   recorder.phase("final");
   say("final: synced reads and digests");
@@ -164,7 +164,11 @@ async function performed(options: RunOptions, scene: Scene): Promise<void> {
     );
     return;
   }
-  const found = await within(finalPhase(cluster, stage, recorder), "the last reads wait for their answers", scene);
+  const found = await within(
+    finalPhase(cluster, workloadContext, recorder),
+    "the last reads wait for their answers",
+    scene,
+  );
   findings.push(...(found ?? []));
 }
 
@@ -180,16 +184,17 @@ async function within<T>(promise: Promise<T>, what: string, { cluster, findings 
   return null;
 }
 
-async function faults({ plan, say }: RunOptions, scene: Scene, stage: Stage): Promise<void> {
+async function faults({ plan, say }: RunOptions, scene: Scene, workloadContext: WorkloadContext): Promise<void> {
   const { cluster, recorder, random, nemeses } = scene;
   const untilMs = performance.now() + plan.seconds * 1000;
   const strike: Strike = {
     random,
     get over() {
-      return !stage.running;
+      return !workloadContext.running;
     },
-    field: (nemesis) => new Field({ cluster, stage, recorder, random, nemesis, signal: stage.signal, say }),
-    rest: (ms) => rest(stage.signal, ms),
+    context: (nemesis) =>
+      new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal: workloadContext.signal, say }),
+    rest: (ms) => rest(workloadContext.signal, ms),
     say,
   };
   await strike.rest(QUIET_MS);

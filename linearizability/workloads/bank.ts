@@ -21,10 +21,10 @@ export const bank: Workload = {
     for (const account of ACCOUNTS) all.create(account, String(OPENING_BALANCE));
     await all.commit();
   },
-  async run(stage) {
-    await stage.crowd(ACTORS, (index) =>
-      stage.actor(`bank ${index}`, async (client, random) => {
-        await stage.paced(PER_SECOND, random, client, async () => {
+  async run(context) {
+    await context.crowd(ACTORS, (index) =>
+      context.actor(`bank ${index}`, async (client, random) => {
+        await context.paced(PER_SECOND, random, client, async () => {
           if (random.chance(0.25)) await readAll(client, random);
           else await transfer(client, random);
         });

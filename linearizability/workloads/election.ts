@@ -11,20 +11,20 @@ export const election: Workload = {
   about: "candidates wait until they lead; the leader writes, the others read who leads",
   perSecond: 85,
   setUp: (_stage, client) => prepare(client, [[ROOT], ["/leader"]]),
-  async run(stage) {
+  async run(context) {
     const candidates = several(CANDIDATES, (index) =>
-      stage.actor(`candidate ${index}`, async (client, random) => {
+      context.actor(`candidate ${index}`, async (client, random) => {
         const over = new AbortController();
         const stop = client.zk.onState((state) => {
           if (state === "Expired" || state === "Closed") over.abort();
         });
-        const signal = AbortSignal.any([over.signal, stage.signal]);
+        const signal = AbortSignal.any([over.signal, context.signal]);
         try {
           const leadership = await lead(client.zk, ROOT, String(client.proc), { signal });
           const untilMs = performance.now() + random.int(300, 1500);
-          while (stage.running && !leadership.lost.aborted && performance.now() < untilMs) {
+          while (context.running && !leadership.lost.aborted && performance.now() < untilMs) {
             await attempt(() => client.zk.setData("/leader", `${client.proc} ${leadership.fence}`));
-            await stage.sleep(random.int(20, 80));
+            await context.sleep(random.int(20, 80));
           }
           await leadership.resign();
         } catch (error) {
@@ -32,12 +32,12 @@ export const election: Workload = {
         } finally {
           stop();
         }
-        await stage.sleep(random.int(20, 200));
+        await context.sleep(random.int(20, 200));
       }),
     );
-    const observers = stage.crowd(OBSERVERS, (index) =>
-      stage.actor(`voter ${index}`, async (client, random) => {
-        await stage.paced(8, random, client, async () => {
+    const observers = context.crowd(OBSERVERS, (index) =>
+      context.actor(`voter ${index}`, async (client, random) => {
+        await context.paced(8, random, client, async () => {
           await currentLeader(client.zk, ROOT);
           await Promise.all([client.zk.sync("/leader"), client.zk.getData("/leader")]);
         });

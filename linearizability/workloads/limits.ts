@@ -7,7 +7,14 @@
 import type { Random } from "../../src/testing/random.ts";
 import type { AclRecord } from "../history/format.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, type PrivateLinks, prepare, type Stage, several, type Workload } from "./workload-context.ts";
+import {
+  attempt,
+  type PrivateLinks,
+  prepare,
+  several,
+  type Workload,
+  type WorkloadContext,
+} from "./workload-context.ts";
 
 const ROOT = "/limits";
 const JUTE_MAX_BUFFER = 16_384;
@@ -27,24 +34,24 @@ export const limits: Workload = {
   perSecond: 110,
   settings: { "jute.maxbuffer": String(JUTE_MAX_BUFFER) },
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
+  async run(context) {
     const writers = several(WRITERS, (index) =>
-      stage.actor(`limits writer ${index}`, async (client, random) => {
+      context.actor(`limits writer ${index}`, async (client, random) => {
         for (let i = 0; i < IDENTITIES; i++) await attempt(() => client.zk.addAuth("digest", `user${i}:secret`));
         let count = 0;
-        await stage.paced(5, random, client, () => write(client, random, `${client.proc}.${++count} `));
+        await context.paced(5, random, client, () => write(client, random, `${client.proc}.${++count} `));
       }),
     );
     const owners = several(OWNERS, async (index) => {
-      const random = stage.random(`limits owner ${index}`);
-      const links = await stage.openLinks();
-      while (stage.running) await own(stage, random, links);
+      const random = context.random(`limits owner ${index}`);
+      const links = await context.openLinks();
+      while (context.running) await own(context, random, links);
       await links.close();
     });
-    const readers = stage.crowd(READERS, (index) =>
-      stage.actor(`limits reader ${index}`, async (client, random) => {
+    const readers = context.crowd(READERS, (index) =>
+      context.actor(`limits reader ${index}`, async (client, random) => {
         const { zk } = client;
-        await stage.paced(20, random, client, async () => {
+        await context.paced(20, random, client, async () => {
           const path = `${ROOT}/d${random.int(1, KEYS)}`;
           if (random.chance(0.05)) await Promise.all([zk.sync(path), zk.getData(path)]);
           else await zk.exists(path);
@@ -89,8 +96,8 @@ function growing(entries: number): AclRecord[] {
 }
 
 /** A session that owns about as many nodes as its closeSession can list, and is closed or expires. */
-async function own(stage: Stage, random: Random, links: PrivateLinks): Promise<void> {
-  const client = stage.open(random, { timeoutMs: SESSION_TIMEOUT_MS, addresses: links.addresses });
+async function own(context: WorkloadContext, random: Random, links: PrivateLinks): Promise<void> {
+  const client = context.open(random, { timeoutMs: SESSION_TIMEOUT_MS, addresses: links.addresses });
   const { zk } = client;
   await attempt(() => zk.connected());
   const home = `${ROOT}/e${client.proc}`;
@@ -99,9 +106,9 @@ async function own(stage: Stage, random: Random, links: PrivateLinks): Promise<v
   await Promise.all(nodes.map((path) => attempt(() => zk.create(path, null, { ephemeral: true }))));
   if (random.chance(0.4)) {
     const restore = links.cutOff();
-    await stage.sleep(SESSION_TIMEOUT_MS * 2);
+    await context.sleep(SESSION_TIMEOUT_MS * 2);
     restore();
   }
-  await stage.close(client);
-  await stage.sleep(random.int(500, 2000));
+  await context.close(client);
+  await context.sleep(random.int(500, 2000));
 }

@@ -1,7 +1,7 @@
 /** Locks (the client's recipe): the client that holds /lock/<name> writes to /guarded/<name>. */
 import { acquireLock, type Lease } from "../../src/client/recipes/lock.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, type Stage, several, type Workload } from "./workload-context.ts";
+import { attempt, prepare, several, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const LOCKS = 2;
 const ACTORS_PER_LOCK = 4;
@@ -10,26 +10,26 @@ export const lock: Workload = {
   name: "lock",
   about: "a lock of ephemeral sequential nodes, each watching its predecessor; the owner writes",
   perSecond: 120,
-  setUp: (stage, client) =>
+  setUp: (context, client) =>
     prepare(client, [
       ["/lock"],
       ["/guarded"],
-      ...Array.from({ length: stage.largestCrowdOf(LOCKS) }, (_, index) => nodesOf(index)).flat(),
+      ...Array.from({ length: context.largestCrowdOf(LOCKS) }, (_, index) => nodesOf(index)).flat(),
     ]),
-  run: (stage) =>
-    stage.crowd(LOCKS, (index) => {
+  run: (context) =>
+    context.crowd(LOCKS, (index) => {
       const [[queue], [guarded]] = nodesOf(index);
       return several(ACTORS_PER_LOCK, (place) =>
-        stage.actor(`lock ${index} ${place}`, async (client, random) => {
-          const lease = await leased(stage, client, queue);
+        context.actor(`lock ${index} ${place}`, async (client, random) => {
+          const lease = await leased(context, client, queue);
           if (lease === null) return;
-          for (let writes = random.int(1, 4); writes > 0 && !lease.lost.aborted && stage.running; writes--) {
+          for (let writes = random.int(1, 4); writes > 0 && !lease.lost.aborted && context.running; writes--) {
             await attempt(() => client.zk.setData(guarded, `${client.proc} ${lease.fence}`));
             await attempt(() => client.zk.getData(guarded));
-            await stage.sleep(random.int(5, 40));
+            await context.sleep(random.int(5, 40));
           }
           await lease.release();
-          await stage.sleep(random.int(5, 60));
+          await context.sleep(random.int(5, 60));
         }),
       );
     }),
@@ -41,10 +41,10 @@ function nodesOf(index: number): [queue: [string], guarded: [string]] {
 }
 
 /** Returns null when the load or the session has ended. */
-async function leased(stage: Stage, client: RecordedClient, path: string): Promise<Lease | null> {
+async function leased(context: WorkloadContext, client: RecordedClient, path: string): Promise<Lease | null> {
   const over = new AbortController();
   const give = (): void => over.abort();
-  stage.signal.addEventListener("abort", give, { once: true });
+  context.signal.addEventListener("abort", give, { once: true });
   const stop = client.zk.onState((state) => {
     if (state === "Expired" || state === "Closed") over.abort();
   });
@@ -54,7 +54,7 @@ async function leased(stage: Stage, client: RecordedClient, path: string): Promi
     if (over.signal.aborted) return null;
     throw error;
   } finally {
-    stage.signal.removeEventListener("abort", give);
+    context.signal.removeEventListener("abort", give);
     stop();
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, type Stage, several, type Workload } from "./workload-context.ts";
+import { attempt, prepare, several, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/pipeline";
 const ACTORS = 3;
@@ -17,24 +17,24 @@ export const pipeline: Workload = {
   about: "a hundred and more outstanding requests of every kind per session",
   perSecond: 400,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
+  async run(context) {
     await several(ACTORS, (index) =>
-      stage.actor(`pipeline ${index}`, async (client, random) => {
+      context.actor(`pipeline ${index}`, async (client, random) => {
         let burst = 0;
-        await stage.paced(BURSTS_PER_SECOND, random, client, () => fire(stage, client, random, ++burst));
+        await context.paced(BURSTS_PER_SECOND, random, client, () => fire(context, client, random, ++burst));
       }),
     );
   },
 };
 
-async function fire(stage: Stage, client: RecordedClient, random: Random, burst: number): Promise<void> {
+async function fire(context: WorkloadContext, client: RecordedClient, random: Random, burst: number): Promise<void> {
   const { zk } = client;
   const home = `${ROOT}/p${client.proc}.${burst}`;
   const made: string[] = [];
   // Not awaited either, since the requests of the burst are executed after it.
   const all: Promise<unknown>[] = [zk.create(home), zk.create(`${home}/${LOG}`)];
   const size = random.int(100, 160);
-  for (let i = 0; i < size && stage.running; i++) {
+  for (let i = 0; i < size && context.running; i++) {
     const own = `${home}/n${i}`;
     const some = made.length > 0 ? random.pick(made) : `${home}/none`;
     const value = String(i);

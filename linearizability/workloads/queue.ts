@@ -12,21 +12,21 @@ export const queue: Workload = {
   about: "clients create sequential children and delete them in order",
   perSecond: 270,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
-    const producers = stage.crowd(PRODUCERS, (index) =>
-      stage.actor(`queue producer ${index}`, async (client, random) => {
+  async run(context) {
+    const producers = context.crowd(PRODUCERS, (index) =>
+      context.actor(`queue producer ${index}`, async (client, random) => {
         let element = 0;
-        await stage.paced(PRODUCED_PER_SECOND, random, client, async () => {
+        await context.paced(PRODUCED_PER_SECOND, random, client, async () => {
           const data = `${client.proc}.${++element}`;
           if (random.chance(0.5)) await client.zk.create(`${ROOT}/q-`, data, { sequential: true });
           else await client.zk.create2(`${ROOT}/q-`, data, { sequential: true });
         });
       }),
     );
-    const consumers = stage.crowd(CONSUMERS, (index) =>
-      stage.actor(`queue consumer ${index}`, async (client, random) => {
+    const consumers = context.crowd(CONSUMERS, (index) =>
+      context.actor(`queue consumer ${index}`, async (client, random) => {
         const { zk } = client;
-        await stage.paced(TAKEN_PER_SECOND, random, client, async () => {
+        await context.paced(TAKEN_PER_SECOND, random, client, async () => {
           const names = [...(await zk.getChildren(ROOT))].sort();
           const first = names[random.chance(0.8) ? 0 : Math.min(names.length - 1, random.int(0, 3))];
           if (first === undefined) return;

@@ -4,7 +4,7 @@
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
+import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/register";
 const ACTORS = 5;
@@ -36,18 +36,18 @@ export const register: Workload = {
   about: "get, set and compare-and-set by version on ten keys at a time",
   perSecond: 220,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
-    const keys = new Keys(stage.random("register keys"));
-    await stage.crowd(ACTORS, (index) =>
-      stage.actor(`register ${index}`, (client, random) => work(stage, client, random, keys)),
+  async run(context) {
+    const keys = new Keys(context.random("register keys"));
+    await context.crowd(ACTORS, (index) =>
+      context.actor(`register ${index}`, (client, random) => work(context, client, random, keys)),
     );
   },
 };
 
-async function work(stage: Stage, client: RecordedClient, random: Random, keys: Keys): Promise<void> {
+async function work(context: WorkloadContext, client: RecordedClient, random: Random, keys: Keys): Promise<void> {
   const versions = new Map<string, number>();
   let value = 0;
-  await stage.paced(PER_SECOND, random, client, async () => {
+  await context.paced(PER_SECOND, random, client, async () => {
     const key = keys.take();
     const known = versions.get(key);
     const { zk } = client;

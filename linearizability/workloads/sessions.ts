@@ -5,7 +5,14 @@
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, type PrivateLinks, prepare, type Stage, several, type Workload } from "./workload-context.ts";
+import {
+  attempt,
+  type PrivateLinks,
+  prepare,
+  several,
+  type Workload,
+  type WorkloadContext,
+} from "./workload-context.ts";
 
 const ROOT = "/sessions";
 const ACTORS = 5;
@@ -20,17 +27,17 @@ export const sessions: Workload = {
   about: "sessions are opened, closed, expired and moved, with ephemeral nodes",
   perSecond: 80,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
+  async run(context) {
     const homes: string[] = Array.from({ length: ACTORS }, () => ROOT);
     const comers = several(ACTORS, async (index) => {
-      const random = stage.random(`sessions ${index}`);
-      const links = await stage.openLinks();
-      while (stage.running) await live(stage, random, links, homes, index);
+      const random = context.random(`sessions ${index}`);
+      const links = await context.openLinks();
+      while (context.running) await live(context, random, links, homes, index);
       await links.close();
     });
-    const watchers = stage.crowd(WATCHERS, (index) =>
-      stage.actor(`sessions watcher ${index}`, async (client, random) => {
-        await stage.paced(10, random, client, async () => {
+    const watchers = context.crowd(WATCHERS, (index) =>
+      context.actor(`sessions watcher ${index}`, async (client, random) => {
+        await context.paced(10, random, client, async () => {
           const home = random.pick(homes);
           await Promise.all([client.zk.sync(home), client.zk.getChildren2(home, () => {})]);
         });
@@ -40,8 +47,14 @@ export const sessions: Workload = {
   },
 };
 
-async function live(stage: Stage, random: Random, links: PrivateLinks, homes: string[], index: number): Promise<void> {
-  const client = stage.open(random, { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
+async function live(
+  context: WorkloadContext,
+  random: Random,
+  links: PrivateLinks,
+  homes: string[],
+  index: number,
+): Promise<void> {
+  const client = context.open(random, { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
   await attempt(() => client.zk.connected());
   const home = `${ROOT}/h${client.proc}`;
   const before = homes[index] ?? ROOT;
@@ -49,13 +62,14 @@ async function live(stage: Stage, random: Random, links: PrivateLinks, homes: st
   homes[index] = home;
   // The old parent is not empty until the previous session has expired; it then remains.
   if (before !== ROOT) await attempt(() => client.zk.delete(before));
-  for (let i = random.int(1, 3); i > 0 && client.alive && stage.running; i--) await leaveNode(client, random, home, i);
-  for (let act = 0; act < 4 && client.alive && stage.running; act++) {
+  for (let i = random.int(1, 3); i > 0 && client.alive && context.running; i--)
+    await leaveNode(client, random, home, i);
+  for (let act = 0; act < 4 && client.alive && context.running; act++) {
     const end: End = random.weighted({ close: 30, expire: 20, move: 35, nearly: 15 });
     if (end === "close") break;
-    await disturb(stage, client, random, links, home, end);
+    await disturb(context, client, random, links, home, end);
   }
-  await stage.close(client);
+  await context.close(client);
 }
 
 async function leaveNode(client: RecordedClient, random: Random, home: string, i: number): Promise<void> {
@@ -66,7 +80,7 @@ async function leaveNode(client: RecordedClient, random: Random, home: string, i
 }
 
 async function disturb(
-  stage: Stage,
+  context: WorkloadContext,
   client: RecordedClient,
   random: Random,
   links: PrivateLinks,
@@ -80,12 +94,12 @@ async function disturb(
   );
   if (how === "move") {
     links.move(random.int(20, 200));
-    await stage.sleep(random.int(100, 500));
+    await context.sleep(random.int(100, 500));
   } else {
     const restore = links.cutOff();
-    await stage.sleep(TIMEOUT_MS * (how === "expire" ? 1.3 + random.next() : 0.4 + random.next() * 0.3));
+    await context.sleep(TIMEOUT_MS * (how === "expire" ? 1.3 + random.next() : 0.4 + random.next() * 0.3));
     restore();
-    await stage.sleep(random.int(100, 600));
+    await context.sleep(random.int(100, 600));
   }
   await Promise.all(writes);
   await attempt(() => zk.exists(`${home}/e1`));

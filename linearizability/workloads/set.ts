@@ -1,5 +1,5 @@
 /** A set: unique children are added below /set/s<n>; now and then somebody reads the whole set. */
-import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
+import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/set";
 const ACTORS = 4;
@@ -12,17 +12,17 @@ export const set: Workload = {
   about: "clients create children with unique names and list all of them",
   perSecond: 105,
   setUp: (_stage, client) => prepare(client, [[ROOT], [`${ROOT}/s0`]]),
-  async run(stage) {
+  async run(context) {
     const position = { set: 0, added: 0 };
-    await stage.crowd(ACTORS, (index) =>
-      stage.actor(`set ${index}`, async (client, random) => {
+    await context.crowd(ACTORS, (index) =>
+      context.actor(`set ${index}`, async (client, random) => {
         let element = 0;
-        await stage.paced(PER_SECOND, random, client, async () => {
+        await context.paced(PER_SECOND, random, client, async () => {
           const { zk } = client;
           const parent = `${ROOT}/s${position.set}`;
           const choice = random.weighted({ add: 90, read: 6, syncedRead: 4 });
           if (choice === "add") {
-            await openNext(stage, position, async (path) => void (await attempt(() => zk.create(path))));
+            await openNext(context, position, async (path) => void (await attempt(() => zk.create(path))));
             await zk.create(`${parent}/${client.proc}.${++element}`, String(element));
           } else {
             const sync = choice === "syncedRead" ? zk.sync(parent) : Promise.resolve();
@@ -36,12 +36,12 @@ export const set: Workload = {
 
 /** Starts a new set when the present one is full. */
 async function openNext(
-  stage: Stage,
+  context: WorkloadContext,
   position: { set: number; added: number },
   create: (path: string) => Promise<void>,
 ): Promise<void> {
   position.added++;
-  if (!stage.running || position.added % SIZE !== 0) return;
+  if (!context.running || position.added % SIZE !== 0) return;
   await create(`${ROOT}/s${position.set + 1}`);
   position.set++;
 }

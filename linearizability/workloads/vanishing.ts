@@ -3,7 +3,7 @@
  * of again. Half of them also lose their connections, like a killed process; the others just fall silent, like a
  * machine without power.
  */
-import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
+import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/vanished";
 const TIMEOUT_MS = 1500;
@@ -14,22 +14,22 @@ export const vanishing: Workload = {
   about: "clients create an ephemeral node and disappear without closing their session",
   perSecond: 0,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
-    for (let count = 0; stage.running; count++) {
-      await vanish(stage, count % 2 === 0);
-      await stage.sleep(EVERY_MS);
+  async run(context) {
+    for (let count = 0; context.running; count++) {
+      await vanish(context, count % 2 === 0);
+      await context.sleep(EVERY_MS);
     }
   },
 };
 
-async function vanish(stage: Stage, silently: boolean): Promise<void> {
-  const links = await stage.openLinks();
-  const client = stage.open(stage.random("vanishing"), { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
+async function vanish(context: WorkloadContext, silently: boolean): Promise<void> {
+  const links = await context.openLinks();
+  const client = context.open(context.random("vanishing"), { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
   await attempt(() => client.zk.connected());
   await attempt(() => client.zk.create(`${ROOT}/c${client.proc}`, null, { ephemeral: true }));
   if (!client.alive) return links.close();
   links.cutOff();
   client.vanish();
-  stage.forget(client);
+  context.forget(client);
   if (!silently) await links.close();
 }

@@ -5,7 +5,7 @@
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, type Stage, type Workload } from "./workload-context.ts";
+import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/watch";
 const WRITERS = 3;
@@ -48,13 +48,13 @@ export const watch: Workload = {
   about: "one-shot, exists, child, persistent and recursive watches on nodes that are created, changed and deleted",
   perSecond: 200,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
-  async run(stage) {
+  async run(context) {
     const grounds = new Grounds();
-    const writers = stage.crowd(WRITERS, (index) =>
-      stage.actor(`watch writer ${index}`, (client, random) => write(stage, client, random, grounds)),
+    const writers = context.crowd(WRITERS, (index) =>
+      context.actor(`watch writer ${index}`, (client, random) => write(context, client, random, grounds)),
     );
-    const watchers = stage.crowd(WATCHERS, (index) =>
-      stage.actor(`watcher ${index}`, (client, random) => observe(stage, client, random, grounds, index)),
+    const watchers = context.crowd(WATCHERS, (index) =>
+      context.actor(`watcher ${index}`, (client, random) => observe(context, client, random, grounds, index)),
     );
     await Promise.all([writers, watchers]);
   },
@@ -62,10 +62,15 @@ export const watch: Workload = {
 
 // ---- writers
 
-async function write(stage: Stage, client: RecordedClient, random: Random, grounds: Grounds): Promise<void> {
+async function write(
+  context: WorkloadContext,
+  client: RecordedClient,
+  random: Random,
+  grounds: Grounds,
+): Promise<void> {
   let value = 0;
   let ground: Ground | null = null;
-  await stage.paced(PER_SECOND, random, client, async () => {
+  await context.paced(PER_SECOND, random, client, async () => {
     const current = grounds.take();
     if (current !== ground) {
       await layOut(client, current);
@@ -118,7 +123,7 @@ async function change({ zk }: RecordedClient, random: Random, ground: Ground, da
 type Kind = "data" | "exists" | "child";
 
 async function observe(
-  stage: Stage,
+  context: WorkloadContext,
   client: RecordedClient,
   random: Random,
   grounds: Grounds,
@@ -127,7 +132,7 @@ async function observe(
   const { zk } = client;
   let ground: Ground | null = null;
   let wanted = new Set<string>();
-  await stage.paced(PER_SECOND * 2, random, client, async () => {
+  await context.paced(PER_SECOND * 2, random, client, async () => {
     const current = grounds.take();
     if (current !== ground) {
       if (index % 2 === 1) await persist(client, random, current, ground, index);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Recorder } from "../run/recorder.ts";
 import { Tally } from "../run/tally.ts";
-import { Stage } from "./workload-context.ts";
+import { WorkloadContext } from "./workload-context.ts";
 
 /** Simulates clients that get `answered` answers per second, without faults. */
 async function crowdOf(count: number, { answered, perSecond }: { answered: number; perSecond: number }) {
@@ -13,15 +13,15 @@ async function crowdOf(count: number, { answered, perSecond }: { answered: numbe
   }
   const nobody = { addresses: "", serverOf: () => 1, openLinks: () => Promise.reject(new Error("no links")) };
   const recorder = { tally } as Recorder;
-  const stage = new Stage({ recorder, seed: 1, load: 1, perSecond, leastPerSecond: 400, ...nobody });
+  const context = new WorkloadContext({ recorder, seed: 1, load: 1, perSecond, leastPerSecond: 400, ...nobody });
   let actors = 0;
-  const ended = stage.crowd(count, async () => {
+  const ended = context.crowd(count, async () => {
     actors++;
-    while (stage.running) await stage.sleep(10_000);
+    while (context.running) await context.sleep(10_000);
   });
   const first = actors;
-  await stage.sleep(1200);
-  stage.stop();
+  await context.sleep(1200);
+  context.stop();
   await ended;
   return { first, later: actors };
 }

@@ -7,7 +7,7 @@ import type { Settings } from "../cluster/zoo-cfg.ts";
 import { RecordedClient } from "../run/recorded-client.ts";
 import type { Recorder } from "../run/recorder.ts";
 
-export interface StageOptions {
+export interface WorkloadContextOptions {
   readonly recorder: Recorder;
   readonly seed: number;
   /** Connect string of the links that all clients share. */
@@ -40,13 +40,13 @@ export const SESSION_MS = 3000;
 /** Interval in ms at which a group of clients may grow. */
 const JOIN_EVERY_MS = 1000;
 
-export class Stage {
+export class WorkloadContext {
   readonly load: number;
-  readonly #options: StageOptions;
+  readonly #options: WorkloadContextOptions;
   readonly #stop = new AbortController();
   readonly #clients = new Set<RecordedClient>();
 
-  constructor(options: StageOptions) {
+  constructor(options: WorkloadContextOptions) {
     this.#options = options;
     this.load = options.load;
     // Every waiting actor adds a listener.
@@ -184,9 +184,9 @@ export interface Workload {
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
   /** Called before the load, without faults. */
-  setUp(stage: Stage, client: RecordedClient): Promise<void>;
+  setUp(context: WorkloadContext, client: RecordedClient): Promise<void>;
   /** Returns when the load has ended. */
-  run(stage: Stage): Promise<void>;
+  run(context: WorkloadContext): Promise<void>;
 }
 
 export function several(count: number, actor: (index: number) => Promise<void>): Promise<void> {

@@ -5,18 +5,18 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { cShell, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { KINDS } from "./kinds.ts";
 
 const CONNECTED = /SESSION_EVENT state = CONNECTED_STATE/;
 
-function shell(addresses: string, clientIdFile: string): Conversation {
+function shell(addresses: string, clientIdFile: string): InteractiveProgram {
   // `stdbuf` disables buffering, which the shell otherwise uses when its output is not a terminal.
-  return new Conversation("stdbuf", ["-o0", cShell!, "-h", addresses, "-m", clientIdFile]);
+  return new InteractiveProgram("stdbuf", ["-o0", cShell!, "-h", addresses, "-m", clientIdFile]);
 }
 
-async function basics(zk: Conversation): Promise<void> {
+async function basics(zk: InteractiveProgram): Promise<void> {
   await zk.hears(CONNECTED);
   await zk.say("create /c", /\[\/c\]: rc = 0\n\tname = \/c\n/);
   await zk.say("create /c", /\[\/c\]: rc = -110\n/);
@@ -28,7 +28,7 @@ async function basics(zk: Conversation): Promise<void> {
   await zk.say("sync /c", /\[\/c\]: rc = 0\n/);
 }
 
-async function children(zk: Conversation): Promise<void> {
+async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("create +e /c/eph", /\[\/c\/eph\]: rc = 0\n/);
   await zk.say("create /c/eph/child", /\[\/c\/eph\/child\]: rc = -108\n/);
   await zk.say("create +s /c/seq-", /name = \/c\/seq-0000000002\n/);
@@ -43,7 +43,7 @@ async function children(zk: Conversation): Promise<void> {
 }
 
 /** A synchronous `wexists` of an existing node prints nothing, and ends before the shell reads its next line. */
-async function watches(zk: Conversation): Promise<void> {
+async function watches(zk: InteractiveProgram): Promise<void> {
   zk.tell("wexists /c");
   await zk.say("set /c fired", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
   await zk.say("wexists /c/none", /Error -101 for \/c\/none\n/);

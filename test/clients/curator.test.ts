@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { curatorClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import {
   acquireLock,
   acquirePermit,
@@ -29,7 +29,7 @@ test.skipIf(!installed)(`Curator's recipes${unless(installed, "Curator")}`, { ti
   const zk = ensemble.connect();
   const source = join(import.meta.dirname, "CuratorSession.java");
   const command = ["-cp", curatorClassPath as string, source, ensemble.connectString];
-  await using curator = new Conversation("java", command, { timeoutMs: 60_000 });
+  await using curator = new InteractiveProgram("java", command, { timeoutMs: 60_000 });
 
   const waitsFor = async (asked: Promise<Lease>): Promise<Lease> => {
     const early = await Promise.race([asked, new Promise((resolve) => setTimeout(() => resolve("waits"), 200))]);

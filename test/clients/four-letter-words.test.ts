@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
@@ -39,7 +39,7 @@ interface Answers {
 }
 
 async function answersOf(server: ServerProcess): Promise<Answers> {
-  await using holder = new Conversation(kazooPython!, [HOLDER, server.address]);
+  await using holder = new InteractiveProgram(kazooPython!, [HOLDER, server.address]);
   await holder.hears(/^ready$/m);
   const words = new Map<string, string>();
   for (const word of WORDS) words.set(word, await server.ask(word));

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { KINDS } from "./kinds.ts";
 
@@ -12,7 +12,7 @@ const SOURCE = fileURLToPath(new URL("JavaSession.java", import.meta.url));
 async function session(ensemble: Ensemble): Promise<void> {
   const options = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"];
   const args = [...options, "-cp", apacheClassPath!, SOURCE, ensemble.addresses];
-  await using java = new Conversation("java", args, { timeoutMs: 60_000 });
+  await using java = new InteractiveProgram("java", args, { timeoutMs: 60_000 });
   const [, sessionId] = await java.hears(/^kill the server of session ([0-9a-f]+)$/m);
   const server = await serverOf(ensemble, sessionId!);
   await server.kill();

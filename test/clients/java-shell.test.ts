@@ -2,16 +2,16 @@
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import type { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { apacheShell } from "../../linearizability/cluster/launch.ts";
 import { KINDS } from "./kinds.ts";
 
-const shell = (addresses: string): Conversation =>
+const shell = (addresses: string): InteractiveProgram =>
   apacheShell(apacheClassPath!, ["-timeout", "10000", "-server", addresses]);
 
 const CONNECTED = /state:SyncConnected type:None path:null/;
 
-async function basics(zk: Conversation): Promise<void> {
+async function basics(zk: InteractiveProgram): Promise<void> {
   await zk.hears(CONNECTED);
   await zk.say('create /app "hello"', /Created \/app\n/);
   await zk.say("create /app again", /Node already exists: \/app/);
@@ -27,7 +27,7 @@ async function basics(zk: Conversation): Promise<void> {
   await zk.say("create /app//b x", /Invalid path string/);
 }
 
-async function children(zk: Conversation): Promise<void> {
+async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("create -e /app/mine me", /Created \/app\/mine\n/);
   await zk.say("create /app/mine/child x", /Ephemerals cannot have children: \/app\/mine\/child/);
   await zk.say("create -s /app/job- x", /Created \/app\/job-0000000001\n/);
@@ -43,7 +43,7 @@ async function children(zk: Conversation): Promise<void> {
   await zk.say("ls /app", /\[job-0000000002, mine\]\n/);
 }
 
-async function watches(zk: Conversation): Promise<void> {
+async function watches(zk: InteractiveProgram): Promise<void> {
   await zk.say("get -w /app", /^world\n/m);
   await zk.say("set /app fired", /type:NodeDataChanged path:\/app\n/);
   await zk.say("ls -w /app", /\[job-0000000002, mine\]\n/);
@@ -53,7 +53,7 @@ async function watches(zk: Conversation): Promise<void> {
   await zk.say("sync /app", /Sync is OK\n/);
 }
 
-async function accessControl(zk: Conversation): Promise<void> {
+async function accessControl(zk: InteractiveProgram): Promise<void> {
   await zk.say("getAcl /app", /'world,'anyone\n: cdrwa\n/);
   zk.tell("addauth digest bob:secret");
   await zk.say("create /private s", /Created \/private\n/);
@@ -64,7 +64,7 @@ async function accessControl(zk: Conversation): Promise<void> {
 }
 
 /** The shell's session survives the death of its server. */
-async function reconnect(zk: Conversation, ensemble: Ensemble): Promise<void> {
+async function reconnect(zk: InteractiveProgram, ensemble: Ensemble): Promise<void> {
   await zk.say("get -w /app", /^fired\n/m);
   if (ensemble.servers.length === 1) {
     await ensemble.servers[0]!.kill();
@@ -84,14 +84,14 @@ async function reconnect(zk: Conversation, ensemble: Ensemble): Promise<void> {
 }
 
 /** Repeats a command until it succeeds: without a server, the shell answers ConnectionLoss. */
-async function sayUntil(zk: Conversation, line: string, answer: RegExp): Promise<void> {
+async function sayUntil(zk: InteractiveProgram, line: string, answer: RegExp): Promise<void> {
   for (;;) {
     const said = await zk.say(line, new RegExp(`${answer.source}|ConnectionLoss`, "m"));
     if (answer.test(said[0])) return;
   }
 }
 
-async function wholeSession(zk: Conversation, ensemble: Ensemble): Promise<void> {
+async function wholeSession(zk: InteractiveProgram, ensemble: Ensemble): Promise<void> {
   await basics(zk);
   await children(zk);
   await watches(zk);

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { apacheShell } from "../../linearizability/cluster/launch.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { KINDS } from "./kinds.ts";
@@ -12,7 +12,7 @@ const SCRIPT = fileURLToPath(new URL("kazoo_session.py", import.meta.url));
 const READ_ONLY = fileURLToPath(new URL("kazoo_read_only.py", import.meta.url));
 
 async function session(ensemble: Ensemble): Promise<void> {
-  await using kazoo = new Conversation(kazooPython!, [SCRIPT, ensemble.addresses], { timeoutMs: 40_000 });
+  await using kazoo = new InteractiveProgram(kazooPython!, [SCRIPT, ensemble.addresses], { timeoutMs: 40_000 });
   const [, port] = await kazoo.hears(/^kill the server 127\.0\.0\.1:(\d+)$/m);
   const server = ensemble.servers.find((candidate) => candidate.clientPort === Number(port))!;
   await server.kill();
@@ -30,7 +30,7 @@ async function readOnly(ensemble: Ensemble): Promise<void> {
   await until("the read-only mode", async () => (await alone!.mode()) === "read-only", { timeoutMs: 30_000 });
   expect(await alone!.ask("isro")).toBe("ro");
   const { addresses } = ensemble;
-  await using kazoo = new Conversation(kazooPython!, [READ_ONLY, addresses], { timeoutMs: 40_000 });
+  await using kazoo = new InteractiveProgram(kazooPython!, [READ_ONLY, addresses], { timeoutMs: 40_000 });
   await using java = apacheClassPath === null ? null : apacheShell(apacheClassPath, ["-r", "-server", addresses]);
   await java?.hears(/state:ConnectedReadOnly type:None path:null/);
   await java?.say("create /b", /Not a read-only call: \/b/);

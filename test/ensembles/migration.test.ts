@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { Conversation } from "../../linearizability/cluster/interactive-program.ts";
+import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { type ServerKind, zoetrope } from "../../linearizability/cluster/launch.ts";
 
 const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
@@ -15,7 +15,7 @@ test.skipIf(!isInstalled)(
   { timeout: 400_000 },
   async () => {
     await using ensemble = await startEnsemble({ servers: 3, kind: "apache", settings: ["tickTime=1000"] });
-    await using writer = new Conversation(kazooPython!, [WRITER, ensemble.addresses]);
+    await using writer = new InteractiveProgram(kazooPython!, [WRITER, ensemble.addresses]);
     await writer.hears(/ready/);
     const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
       const check = (...more: readonly string[]) =>

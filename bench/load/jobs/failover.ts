@@ -3,7 +3,7 @@ import { request } from "../../../src/testing/support/raw-client.ts";
 import { setData } from "../../../src/testing/support/raw-requests.ts";
 import { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { nodePath } from "../requests.ts";
-import type { FailoverMission, FailoverOutcome, Stage } from "./job.ts";
+import type { FailoverJob, FailoverOutcome, JobContext } from "./job.ts";
 
 const TIMEOUT_MS = 30_000;
 /**
@@ -86,13 +86,16 @@ class Survivor {
   }
 }
 
-export async function failover({ ports, sessions, watchMs }: FailoverMission, stage: Stage): Promise<FailoverOutcome> {
+export async function failover(
+  { ports, sessions, watchMs }: FailoverJob,
+  context: JobContext,
+): Promise<FailoverOutcome> {
   const survivors = Array.from({ length: sessions }, (_, i) => new Survivor(ports, i));
   const lives = survivors.map((survivor) => survivor.run());
   await sleep(BEFORE_MS);
   // The leader is killed during this wait.
   const before = performance.now();
-  await stage.moment("opens");
+  await context.moment("opens");
   // The kill happens between the two messages, which take a fraction of a millisecond.
   const killedAt = (before + performance.now()) / 2;
   for (const survivor of survivors) survivor.killedAt = killedAt;

@@ -1,15 +1,8 @@
-/** The missions of the load generator's process and their results. All of them are sent as JSON. */
+/** The jobs of the load generator's process and their results. All of them are sent as JSON. */
 import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
-export type Mission =
-  | PrepareMission
-  | LoadMission
-  | TurnsMission
-  | FanOutMission
-  | DistinctWatchesMission
-  | SessionsMission
-  | FailoverMission;
+export type Job = PrepareJob | LoadJob | TurnsJob | FanOutJob | DistinctWatchesJob | SessionsJob | FailoverJob;
 
 interface OnPorts {
   /** Client ports, over which the sessions are distributed. */
@@ -17,14 +10,14 @@ interface OnPorts {
 }
 
 /** Creates the znodes that a load needs. */
-export interface PrepareMission extends OnPorts {
+export interface PrepareJob extends OnPorts {
   readonly kind: "prepare";
   readonly work: Work;
   /** The znodes exist: only write each of them once. */
   readonly only?: "values";
 }
 
-export interface LoadMission extends OnPorts {
+export interface LoadJob extends OnPorts {
   readonly kind: "load";
   /** Server processes whose CPU time and memory are measured at both ends of the window. */
   readonly pids: readonly number[];
@@ -42,7 +35,7 @@ export interface LoadMission extends OnPorts {
 }
 
 /** Loads on several systems in turns, one load after the other. */
-export interface TurnsMission {
+export interface TurnsJob {
   readonly kind: "turns";
   readonly loads: readonly TurnsLoad[];
 }
@@ -90,14 +83,14 @@ export interface LoadOutcome {
 }
 
 /** `watchers` sessions watch one znode, which is written `rounds` times. */
-export interface FanOutMission extends OnPorts {
+export interface FanOutJob extends OnPorts {
   readonly kind: "fan-out";
   readonly watchers: number;
   readonly rounds: number;
 }
 
 /** `sessions` set `watches` watches in total, each on a different znode, which is then written once. */
-export interface DistinctWatchesMission extends OnPorts {
+export interface DistinctWatchesJob extends OnPorts {
   readonly kind: "distinct-watches";
   readonly sessions: number;
   readonly watches: number;
@@ -112,7 +105,7 @@ export interface WatchOutcome {
 }
 
 /** Opens `count` sessions, at most `atOnce` of them at the same time, and keeps them for `holdMs`. */
-export interface SessionsMission extends OnPorts {
+export interface SessionsJob extends OnPorts {
   readonly kind: "sessions";
   readonly count: number;
   readonly atOnce: number;
@@ -127,7 +120,7 @@ export interface SessionsOutcome {
 /**
  * Sessions that write continuously and reconnect when they lose their server. The message "kill" announces the kill.
  */
-export interface FailoverMission extends OnPorts {
+export interface FailoverJob extends OnPorts {
   readonly kind: "failover";
   readonly sessions: number;
   /** Time to measure after the message "killed", in ms. */
@@ -154,14 +147,14 @@ export interface OutcomeOf {
 /** `moment`: an event on which the parent process can act, such as the start of the window. */
 export type FromGenerator =
   | { readonly moment: Moment }
-  | { readonly outcome: OutcomeOf[Mission["kind"]] }
+  | { readonly outcome: OutcomeOf[Job["kind"]] }
   | { readonly failure: string };
 export type Moment = "opens" | "closes";
 
-/** Functions that a mission can use. */
-export interface Stage {
+/** Functions that a job can use. */
+export interface JobContext {
   /** Reports a moment to the parent process and waits until it has acted on it. */
   moment(moment: Moment): Promise<void>;
-  /** Ends the mission. */
+  /** Ends the job. */
   fail(error: Error): void;
 }

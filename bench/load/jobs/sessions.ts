@@ -1,10 +1,9 @@
 /** Many sessions: how fast they can be opened, and what they cost while idle. */
 import { createHistogram } from "node:perf_hooks";
-import { latenciesOf, recordLatency } from "../latencies.ts";
-
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type SessionOptions, TcpClient } from "../../../src/testing/support/tcp-client.ts";
-import type { SessionsMission, SessionsOutcome, Stage } from "./job.ts";
+import { latenciesOf, recordLatency } from "../latencies.ts";
+import type { JobContext, SessionsJob, SessionsOutcome } from "./job.ts";
 
 const TIMEOUT_MS = 40_000;
 const PING_EVERY_MS = 10_000;
@@ -54,8 +53,8 @@ async function openPatiently(options: SessionOptions): Promise<TcpClient> {
   }
 }
 
-export async function manySessions(mission: SessionsMission, { moment, fail }: Stage): Promise<SessionsOutcome> {
-  const { ports, count, atOnce, holdMs } = mission;
+export async function manySessions(job: SessionsJob, { moment, fail }: JobContext): Promise<SessionsOutcome> {
+  const { ports, count, atOnce, holdMs } = job;
   const latency = createHistogram();
   const startedMs = performance.now();
   const opened = (micros: number) => recordLatency(latency, micros);

@@ -1,13 +1,12 @@
 /** A constant load: as fast as answers arrive, or at a given rate. */
 import { createHistogram } from "node:perf_hooks";
-import { latenciesOf } from "../latencies.ts";
-
 import { sleep } from "../../../linearizability/cluster/until.ts";
+import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
 import { isPrivate, preparationOf, ringOf, valuesRing } from "../requests.ts";
-import type { LoadMission, LoadOutcome, OutcomeOf, PrepareMission, Stage } from "./job.ts";
+import type { JobContext, LoadJob, LoadOutcome, OutcomeOf, PrepareJob } from "./job.ts";
 
 const PREPARING_OUTSTANDING = 100;
 const NODEEXISTS = -110;
@@ -20,7 +19,7 @@ export function newTally(): Tally {
   return { reads: createHistogram(), writes: createHistogram(), errors: 0, firstError: 0, open: false };
 }
 
-export async function prepare({ ports, work, only }: PrepareMission, { fail }: Stage): Promise<OutcomeOf["prepare"]> {
+export async function prepare({ ports, work, only }: PrepareJob, { fail }: JobContext): Promise<OutcomeOf["prepare"]> {
   const port = ports[0] as number;
   let requests = 0;
   for (const ring of only === "values" ? [valuesRing(work)] : preparationOf(work)) {
@@ -38,16 +37,16 @@ export async function prepare({ ports, work, only }: PrepareMission, { fail }: S
   return { requests };
 }
 
-export async function load(mission: LoadMission, stage: Stage): Promise<LoadOutcome> {
-  const { pids, ratePerSecond, warmUpMs, windowMs } = mission;
+export async function load(job: LoadJob, context: JobContext): Promise<LoadOutcome> {
+  const { pids, ratePerSecond, warmUpMs, windowMs } = job;
   const tally = newTally();
-  const sessions = await openAll(mission, tally);
-  for (const session of sessions) session.onFailure(stage.fail);
+  const sessions = await openAll(job, tally);
+  for (const session of sessions) session.onFailure(context.fail);
   const pace = ratePerSecond === null ? null : new Pace(sessions, ratePerSecond);
   if (pace === null) for (const session of sessions) session.start();
   else pace.start();
   await sleep(warmUpMs);
-  await stage.moment("opens");
+  await context.moment("opens");
   const cpuBefore = pids.map(cpuSeconds);
   const ownBefore = process.cpuUsage();
   if (pace !== null) pace.lateMs = 0;
@@ -59,7 +58,7 @@ export async function load(mission: LoadMission, stage: Stage): Promise<LoadOutc
   const own = process.cpuUsage(ownBefore);
   const serverCpu = pids.map((pid, i) => cpuSeconds(pid) - (cpuBefore[i] as number));
   const serverMemory = pids.map(residentBytes);
-  await stage.moment("closes");
+  await context.moment("closes");
   pace?.stop();
   await Promise.all(sessions.map((session) => session.stop()));
   await Promise.all(sessions.map((session) => session.close()));
@@ -80,7 +79,7 @@ export async function load(mission: LoadMission, stage: Stage): Promise<LoadOutc
   };
 }
 
-function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadMission, tally: Tally) {
+function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob, tally: Tally) {
   const shared: RequestRing | null = isPrivate(work.kind) ? null : ringOf(work, 0);
   return Promise.all(
     Array.from({ length: sessions }, (_, i) => {

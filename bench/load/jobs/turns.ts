@@ -7,7 +7,7 @@ import { sleep } from "../../../linearizability/cluster/until.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds } from "../process-usage.ts";
 import { isPrivate, ringOf } from "../requests.ts";
-import type { Stage, Target, TurnsLoad, TurnsMission, TurnsOutcome } from "./job.ts";
+import type { JobContext, Target, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
 import { newTally } from "./steady.ts";
 
 /** Time in ms after the last turn, for work that servers do after their last answer. */
@@ -19,14 +19,14 @@ interface Side {
   readonly tally: Tally;
 }
 
-export async function turns({ loads }: TurnsMission, { fail }: Stage): Promise<TurnsOutcome> {
+export async function turns({ loads }: TurnsJob, { fail }: JobContext): Promise<TurnsOutcome> {
   const micros: number[][][] = [];
   for (const load of loads) micros.push(await inTurns(load, fail));
   return { micros };
 }
 
 /** @returns CPU time in µs per request, by target, in the order of the rounds */
-async function inTurns(load: TurnsLoad, fail: Stage["fail"]): Promise<number[][]> {
+async function inTurns(load: TurnsLoad, fail: JobContext["fail"]): Promise<number[][]> {
   const sides = await Promise.all(load.targets.map((target) => open(load, target, fail)));
   const marks: number[][] = sides.map(() => []);
   for (let round = 0; round < load.rounds; round++) {
@@ -51,7 +51,7 @@ async function inTurns(load: TurnsLoad, fail: Stage["fail"]): Promise<number[][]
   return marks.map((own) => own.slice(1).map((cpu, round) => (cpu - own[round]!) * microsPerSecond));
 }
 
-async function open({ work, sessions, requests }: TurnsLoad, target: Target, fail: Stage["fail"]): Promise<Side> {
+async function open({ work, sessions, requests }: TurnsLoad, target: Target, fail: JobContext["fail"]): Promise<Side> {
   const { ports, pids } = target;
   const tally = newTally();
   const shared = isPrivate(work.kind) ? null : ringOf(work, 0);

@@ -1,10 +1,10 @@
 /** Many watches on one znode, and one watch on each of many znodes. */
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
-import { latenciesOf, recordLatency } from "../latencies.ts";
 import { request } from "../../../src/testing/support/raw-client.ts";
 import { create, getData, setData } from "../../../src/testing/support/raw-requests.ts";
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
-import type { DistinctWatchesMission, FanOutMission, Stage, WatchOutcome } from "./job.ts";
+import { latenciesOf, recordLatency } from "../latencies.ts";
+import type { DistinctWatchesJob, FanOutJob, JobContext, WatchOutcome } from "./job.ts";
 import { openSessions } from "./sessions.ts";
 
 const FAN_OUT_PATH = "/bench-fan-out";
@@ -16,7 +16,7 @@ const SETTING_OUTSTANDING = 200;
 const FIRING_OUTSTANDING = 50;
 const PATIENCE_MS = 60_000;
 
-export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail }: Stage): Promise<WatchOutcome> {
+export async function fanOut({ ports, watchers, rounds }: FanOutJob, { fail }: JobContext): Promise<WatchOutcome> {
   const writer = await openWriter(ports, fail);
   await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
   const sessions = await openSessions({ ports, count: watchers, atOnce: 200, timeoutMs: TIMEOUT_MS, opened: () => {} });
@@ -40,8 +40,8 @@ export async function fanOut({ ports, watchers, rounds }: FanOutMission, { fail 
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watchers * rounds };
 }
 
-export async function distinctWatches(mission: DistinctWatchesMission, { fail }: Stage): Promise<WatchOutcome> {
-  const { ports, sessions: count, watches } = mission;
+export async function distinctWatches(job: DistinctWatchesJob, { fail }: JobContext): Promise<WatchOutcome> {
+  const { ports, sessions: count, watches } = job;
   const writer = await openWriter(ports, fail);
   const paths = Array.from({ length: watches }, (_, i) => `${DISTINCT_PATH}/${i}`);
   await writer.all([DISTINCT_PATH, ...paths].map(createFrame), SETTING_OUTSTANDING, true);

@@ -8,7 +8,7 @@ import type { Entry } from "./problem.ts";
 
 const NONE = -1;
 
-export class Choice {
+export class PersistentSet {
   /**
    * The entry with the earliest return, which must be ordered next or after some of the other selected ones; -1 if
    * there is none.

@@ -5,10 +5,10 @@
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
+import { HistoryWriter } from "../self-test/history-writer.ts";
 import { LegalWorld } from "../self-test/legal-world.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
-import { Stage } from "../self-test/stage.ts";
 import type { Entry } from "./problem.ts";
 import { checkBySearch } from "./search.ts";
 import { Search } from "./wgl.ts";
@@ -17,12 +17,13 @@ function setData(path: string, data: string) {
   return { op: "setData", args: { path, data, version: -1 } } as const;
 }
 
-function lists(stage: Stage, children: number) {
-  const [writer, reader] = [stage.actor(1), stage.actor(2)];
-  stage.answer(stage.ask(writer, create("/set", "", "persistent")));
-  for (let i = 0; i < children; i++) stage.answer(stage.ask(writer, create(`/set/${i}`, "", "persistent")));
-  stage.answer(stage.ask(reader, { op: "sync", args: { path: "/" } }));
-  return stage.answer(stage.ask(reader, { op: "getChildren", args: { path: "/set" } }));
+function lists(historyWriter: HistoryWriter, children: number) {
+  const [writer, reader] = [historyWriter.actor(1), historyWriter.actor(2)];
+  historyWriter.answer(historyWriter.ask(writer, create("/set", "", "persistent")));
+  for (let i = 0; i < children; i++)
+    historyWriter.answer(historyWriter.ask(writer, create(`/set/${i}`, "", "persistent")));
+  historyWriter.answer(historyWriter.ask(reader, { op: "sync", args: { path: "/" } }));
+  return historyWriter.answer(historyWriter.ask(reader, { op: "getChildren", args: { path: "/set" } }));
 }
 
 /** The last reader's list without one child. */
@@ -34,9 +35,9 @@ function without(lines: readonly Line[], name: string): Line[] {
 }
 
 test.each([20, 320])("a list of %i children is compared with each child", (children) => {
-  const stage = new Stage();
-  lists(stage, children);
-  const lines = stage.end();
+  const historyWriter = new HistoryWriter();
+  lists(historyWriter, children);
+  const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines));
   expect([result, partitions > 1]).toEqual(["valid", children > 300]);
   const missing = checkBySearch(historyOf(without(lines, "7")));
@@ -46,15 +47,15 @@ test.each([20, 320])("a list of %i children is compared with each child", (child
 
 test("if a hundred concurrent writes are lost, the later answers determine how many took effect", () => {
   for (const happened of [0, 1, 60, 100]) {
-    const stage = new Stage();
-    const actor = stage.actor(1);
-    stage.answer(stage.ask(actor, create("/log", "", "persistent")));
-    const lost = Array.from({ length: 100 }, (_, i) => stage.ask(actor, setData("/log", String(i))));
-    for (const asking of lost.slice(0, happened)) stage.order(asking);
-    stage.lose(actor);
-    stage.connect(actor, 2);
-    stage.answer(stage.ask(actor, setData("/log", "after")));
-    const lines = stage.end();
+    const historyWriter = new HistoryWriter();
+    const actor = historyWriter.actor(1);
+    historyWriter.answer(historyWriter.ask(actor, create("/log", "", "persistent")));
+    const lost = Array.from({ length: 100 }, (_, i) => historyWriter.ask(actor, setData("/log", String(i))));
+    for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
+    historyWriter.lose(actor);
+    historyWriter.connect(actor, 2);
+    historyWriter.answer(historyWriter.ask(actor, setData("/log", "after")));
+    const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines)).result).toBe("valid");
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
@@ -67,15 +68,15 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
 
 test("the lost writes of many clients are only counted, so that too many are reported without a long search", () => {
   for (const happened of [0, 17, 40]) {
-    const stage = new Stage();
-    const reader = stage.actor(1);
-    stage.answer(stage.ask(reader, create("/log", "", "persistent")));
-    const writers = Array.from({ length: 40 }, (_, i) => stage.actor(2 + i));
-    const lost = writers.map((writer, i) => stage.ask(writer, setData("/log", String(i % 20))));
-    for (const asking of lost.slice(0, happened)) stage.order(asking);
-    for (const writer of writers) stage.lose(writer);
-    stage.answer(stage.ask(reader, setData("/log", "after")));
-    const lines = stage.end();
+    const historyWriter = new HistoryWriter();
+    const reader = historyWriter.actor(1);
+    historyWriter.answer(historyWriter.ask(reader, create("/log", "", "persistent")));
+    const writers = Array.from({ length: 40 }, (_, i) => historyWriter.actor(2 + i));
+    const lost = writers.map((writer, i) => historyWriter.ask(writer, setData("/log", String(i % 20))));
+    for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
+    for (const writer of writers) historyWriter.lose(writer);
+    historyWriter.answer(historyWriter.ask(reader, setData("/log", "after")));
+    const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines), [20_000]).result).toBe("valid");
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
@@ -87,19 +88,19 @@ test("the lost writes of many clients are only counted, so that too many are rep
 });
 
 test("znodes connected by multis are searched nearly as fast as separate ones", () => {
-  const stage = new Stage();
+  const historyWriter = new HistoryWriter();
   const paths = Array.from({ length: 12 }, (_, i) => `/r${i}`);
-  const maker = stage.actor(1);
-  for (const path of paths) stage.answer(stage.ask(maker, create(path, "", "persistent")));
+  const maker = historyWriter.actor(1);
+  for (const path of paths) historyWriter.answer(historyWriter.ask(maker, create(path, "", "persistent")));
   const sets = paths.map((path) => ({ op: "setData", args: { path, data: "m", version: -1 } }) as const);
-  stage.answer(stage.ask(maker, { op: "multi", args: { ops: sets } }));
+  historyWriter.answer(historyWriter.ask(maker, { op: "multi", args: { ops: sets } }));
   // All requests are concurrent: one order of each pair is valid, and only the last one's version shows which.
   const asked = paths.flatMap((path, i) =>
-    ["x", "y"].map((data, j) => stage.ask(stage.actor(2 + 2 * i + j), setData(path, data))),
+    ["x", "y"].map((data, j) => historyWriter.ask(historyWriter.actor(2 + 2 * i + j), setData(path, data))),
   );
-  for (const asking of asked) stage.order(asking);
-  for (const asking of asked.toReversed()) stage.answer(asking);
-  const lines = stage.end();
+  for (const asking of asked) historyWriter.order(asking);
+  for (const asking of asked.toReversed()) historyWriter.answer(asking);
+  const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines), [2000]);
   expect([result, partitions]).toEqual(["valid", 1]);
   const at = lines.findLastIndex((line) => line.kind === "ok");

@@ -5,7 +5,7 @@
  * interrupted after a budget and continued later.
  */
 
-import { Choice } from "./persistent-set.ts";
+import { PersistentSet } from "./persistent-set.ts";
 import type { Entry } from "./problem.ts";
 import { mix, StateCache } from "./state-cache.ts";
 
@@ -49,7 +49,7 @@ export class Search {
   readonly #latest: Int32Array;
   readonly #latestBefore: Int32Array;
   readonly #turns: Uint8Array;
-  readonly #choice: Choice;
+  readonly #choice: PersistentSet;
   readonly #mostInRow: number;
   /** Number of consecutive optional entries at the end of the order; and the same before each step. */
   #inRow = 0;
@@ -85,7 +85,7 @@ export class Search {
       return pure ? Turn.pure : Turn.certain;
     });
     this.#link();
-    this.#choice = new Choice(entries, this.#next, this.#done);
+    this.#choice = new PersistentSet(entries, this.#next, this.#done);
     this.#restart(Turn.pure);
   }
 

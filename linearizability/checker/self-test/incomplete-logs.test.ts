@@ -12,8 +12,8 @@ import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { readServerLogs, type ServerLog, serverLogOf } from "../witness/server-log.ts";
+import { type Asking, HistoryWriter } from "./history-writer.ts";
 import { create } from "./requests.ts";
-import { type Asking, Stage } from "./stage.ts";
 import { logOf, withDigests } from "./txns.ts";
 
 const EPOCH = 2 ** 32;
@@ -30,12 +30,12 @@ interface Told {
  * txns are from a second leader.
  */
 function story({ newEpoch = 0, backAt = 0 } = {}): Told {
-  const stage = new Stage();
-  const [one, two] = [stage.actor(1), stage.actor(2)];
+  const writer = new HistoryWriter();
+  const [one, two] = [writer.actor(1), writer.actor(2)];
   const answered: Asking[] = [];
-  const ask = (...[actor, asked]: Parameters<Stage["ask"]>): void => {
-    answered.push(stage.ask(actor, asked));
-    stage.answer(answered.at(-1)!, backAt > 0 && answered.length === 8 ? makeZxid(1, backAt) : undefined);
+  const ask = (...[actor, asked]: Parameters<HistoryWriter["ask"]>): void => {
+    answered.push(writer.ask(actor, asked));
+    writer.answer(answered.at(-1)!, backAt > 0 && answered.length === 8 ? makeZxid(1, backAt) : undefined);
   };
   ask(one, create("/a", "0", "persistent"));
   ask(two, get("/a"));
@@ -43,17 +43,17 @@ function story({ newEpoch = 0, backAt = 0 } = {}): Told {
     ask(one, set("/a", data));
     ask(two, get("/a"));
   }
-  stage.end();
-  const firstOfNew = stage.txns.length - newEpoch;
-  if (newEpoch === 0) return stage;
+  writer.end();
+  const firstOfNew = writer.txns.length - newEpoch;
+  if (newEpoch === 0) return writer;
   const moved = (zxid: number): number => {
-    const isLater = zxid > EPOCH + firstOfNew && zxid <= EPOCH + stage.txns.length;
+    const isLater = zxid > EPOCH + firstOfNew && zxid <= EPOCH + writer.txns.length;
     return isLater ? zxid - firstOfNew + EPOCH : zxid;
   };
-  const lines = JSON.parse(JSON.stringify(stage.lines), (_, value) =>
+  const lines = JSON.parse(JSON.stringify(writer.lines), (_, value) =>
     typeof value === "number" ? moved(value) : value,
   );
-  return { lines, txns: stage.txns.map((txn) => at(txn, moved(txn.zxid))) };
+  return { lines, txns: writer.txns.map((txn) => at(txn, moved(txn.zxid))) };
 }
 
 function at({ sessionId, cxid, time, body, digest }: Txn, zxid: number): Txn {

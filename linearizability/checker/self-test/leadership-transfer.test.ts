@@ -7,8 +7,8 @@ import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { serverLogOf } from "../witness/server-log.ts";
+import { HistoryWriter } from "./history-writer.ts";
 import { create } from "./requests.ts";
-import { Stage } from "./stage.ts";
 import { logOf } from "./txns.ts";
 
 test.each<readonly [string, TxnBody, string]>([
@@ -19,18 +19,18 @@ test.each<readonly [string, TxnBody, string]>([
     "violation",
   ],
 ])("a txn of no session that %s", (_, body, verdict) => {
-  const stage = new Stage();
-  const client = stage.actor(1);
-  const asking = stage.ask(client, create("/a", "0", "persistent"));
-  stage.answer(asking);
-  stage.txns.push(
-    makeTxn(0n as SessionId, 0, (stage.txns.at(-1)!.zxid + 1) as Zxid, stage.txns.at(-1)!.time, body, null),
+  const writer = new HistoryWriter();
+  const client = writer.actor(1);
+  const asking = writer.ask(client, create("/a", "0", "persistent"));
+  writer.answer(asking);
+  writer.txns.push(
+    makeTxn(0n as SessionId, 0, (writer.txns.at(-1)!.zxid + 1) as Zxid, writer.txns.at(-1)!.time, body, null),
   );
-  const lines = stage.end();
+  const lines = writer.end();
   // A client without a session yet, as in every recorded run.
   const connection: Line = { kind: "conn", t: 0, proc: 2, session: "0x0", conn: 0, server: 0, state: "disconnected" };
   const history = historyOf([lines[0]!, connection, ...lines.slice(1)]);
-  expect(checkHistory(history, { logs: [serverLogOf(1, [logOf(stage.txns)])], tickTimeMs: 1000 }).verdict).toBe(
+  expect(checkHistory(history, { logs: [serverLogOf(1, [logOf(writer.txns)])], tickTimeMs: 1000 }).verdict).toBe(
     verdict,
   );
 });

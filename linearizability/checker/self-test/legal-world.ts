@@ -1,14 +1,14 @@
 /**
- * The generator of valid histories: random clients on a stage. Servers lag behind the leader, clients have several
- * operations in progress, connections break, and sessions expire. Everything depends on one seed.
+ * The generator of valid histories: random clients on a HistoryWriter. Servers lag behind the leader, clients have
+ * several operations in progress, connections break, and sessions expire. Everything depends on one seed.
  */
 import { type Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line, StatRecord } from "../../history/format.ts";
+import { type Actor, type Answer, type Asking, HistoryWriter, zxidAfter } from "./history-writer.ts";
 import { askAnything, type Knowledge, type Mix } from "./mixes.ts";
 import { type Asked, writeOfAsked } from "./requests.ts";
-import { type Actor, type Answer, type Asking, Stage, zxidAfter } from "./stage.ts";
 
 export interface WorldOptions {
   readonly seed: number;
@@ -40,7 +40,7 @@ interface Server {
 export class LegalWorld {
   readonly #options: Required<WorldOptions>;
   readonly #random: Random;
-  readonly #stage: Stage;
+  readonly #writer: HistoryWriter;
   readonly #servers: readonly Server[];
   readonly #clients: readonly Client[];
 
@@ -49,16 +49,16 @@ export class LegalWorld {
     this.#options = { ...DEFAULTS, ...options };
     const { seed, servers, procs, careless } = this.#options;
     const random = new Random(seed);
-    const stage = new Stage({ emit, lineUs: () => 1 + random.below(20) });
+    const writer = new HistoryWriter({ emit, lineUs: () => 1 + random.below(20) });
     const staleness = () => (careless ? random.below(4) : 0);
     this.#random = random;
-    this.#stage = stage;
+    this.#writer = writer;
     this.#servers = Array.from({ length: servers }, (_, i) => ({ id: i + 1, tree: new ZnodeTree(), applied: 0 }));
-    this.#clients = Array.from({ length: procs }, (_, i) => new Client(stage, stage.actor(i + 1), staleness));
+    this.#clients = Array.from({ length: procs }, (_, i) => new Client(writer, writer.actor(i + 1), staleness));
   }
 
   get txns(): readonly Txn[] {
-    return this.#stage.txns;
+    return this.#writer.txns;
   }
 
   /** Lets clients request this many operations, in addition to the preparation. */
@@ -81,11 +81,11 @@ export class LegalWorld {
     for (const server of this.#servers) while (this.#apply(server));
     for (const client of this.#clients) while (client.receive());
     if (finalReads) {
-      this.#stage.line({ kind: "phase", t: this.#stage.now, phase: "final" });
+      this.#writer.line({ kind: "phase", t: this.#writer.now, phase: "final" });
       const reads: Asked[] = [{ op: "sync", args: { path: "/" } }, ...(mix.final ?? [])];
       for (const client of this.#clients) this.#complete(client, reads);
     }
-    this.#stage.end();
+    this.#writer.end();
   }
 
   #complete(client: Client, requests: readonly Asked[]): void {
@@ -104,7 +104,7 @@ export class LegalWorld {
 
   /** The server applies the next txn, if there is one. */
   #apply(server: Server): boolean {
-    const next = this.#stage.writes[server.applied];
+    const next = this.#writer.writes[server.applied];
     if (next === undefined) return false;
     server.tree.write(next.write, next.stamp);
     server.applied++;
@@ -119,7 +119,7 @@ export class LegalWorld {
     if (late !== undefined && client.sessionOpen && random.chance(0.7)) client.order(late);
     else client.late = [];
     if (client.sessionOpen && random.chance(expires)) {
-      this.#stage.expire(client.actor);
+      this.#writer.expire(client.actor);
       client.sessionOpen = false;
     }
     if (random.chance(0.5)) return;
@@ -129,8 +129,8 @@ export class LegalWorld {
   }
 
   #connect(client: Client, server: Server): void {
-    if (!client.sessionOpen && client.actor.session !== 0n) this.#stage.told(client.actor);
-    this.#stage.connect(client.actor, server.id);
+    if (!client.sessionOpen && client.actor.session !== 0n) this.#writer.told(client.actor);
+    this.#writer.connect(client.actor, server.id);
     // A server applies the creation of a new session before it answers.
     while (zxidAfter(server.applied) < client.actor.lastZxid) this.#apply(server);
     client.connected(server);
@@ -148,7 +148,7 @@ class Client implements Knowledge {
   late: Asking[] = [];
   sessionOpen = false;
   server: Server | null = null;
-  readonly #stage: Stage;
+  readonly #writer: HistoryWriter;
   readonly #staleness: () => number;
   /** Requests that the server has not answered. */
   #unanswered: Asking[] = [];
@@ -158,8 +158,8 @@ class Client implements Knowledge {
   readonly #served = new Set<string>();
   readonly #left = new Set<string>();
 
-  constructor(stage: Stage, actor: Actor, staleness: () => number) {
-    this.#stage = stage;
+  constructor(writer: HistoryWriter, actor: Actor, staleness: () => number) {
+    this.#writer = writer;
     this.actor = actor;
     this.#staleness = staleness;
   }
@@ -169,7 +169,7 @@ class Client implements Knowledge {
   }
 
   ask(asked: Asked): void {
-    this.#unanswered.push(this.#stage.ask(this.actor, asked));
+    this.#unanswered.push(this.#writer.ask(this.actor, asked));
   }
 
   // ---- the connection
@@ -197,8 +197,8 @@ class Client implements Knowledge {
     if (this.server === null) return;
     const unsent = this.#unanswered.filter(({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null);
     this.late = unsent.slice(0, random.below(unsent.length + 1));
-    this.#stage.lose(this.actor);
-    this.#stage.fault("cut", [], `The connection of p${this.actor.proc} breaks.`);
+    this.#writer.lose(this.actor);
+    this.#writer.fault("cut", [], `The connection of p${this.actor.proc} breaks.`);
     this.#disconnected();
   }
 
@@ -220,7 +220,7 @@ class Client implements Knowledge {
   }
 
   order(asking: Asking): void {
-    this.#stage.order(asking);
+    this.#writer.order(asking);
     if (asking.asked.op === "closeSession") this.sessionOpen = false;
   }
 
@@ -240,11 +240,11 @@ class Client implements Knowledge {
         return;
       this.#unanswered.shift();
       const seen = Math.max(1, applied - this.#staleness());
-      const answer = this.#stage.answerAt(head, zxidAfter(seen), seen === applied ? tree : undefined);
+      const answer = this.#writer.answerAt(head, zxidAfter(seen), seen === applied ? tree : undefined);
       const watch = watchOf(head.asked, answer);
       if (watch !== null) this.#served.add(watch.replace(/^exist /, "data "));
       this.#inbox.push(() => {
-        this.#stage.deliver(head, answer);
+        this.#writer.deliver(head, answer);
         if (watch !== null) this.#left.add(watch);
         this.#learn(head.asked, answer);
       });
@@ -272,7 +272,7 @@ class Client implements Knowledge {
 
   #event(type: Change["kind"], path: string, zxid: number): void {
     this.#inbox.push(() => {
-      this.#stage.event(this.actor, type, path, zxid);
+      this.#writer.event(this.actor, type, path, zxid);
       for (const used of firedBy(type)) this.#left.delete(`${used} ${path}`);
     });
   }

@@ -1,6 +1,6 @@
 /**
  * Histories as short scripts, each of which defines a valid history and an invalid one ("bad twin"). The lines are
- * executed in order by stage.ts, which computes all answers; only the errors are written explicitly:
+ * executed in order by history-writer.ts, which computes all answers; only the errors are written explicitly:
  *
  *     1 create /a 0            client 1 sends a request and is answered
  *     1 set /a x as w          … and this write is called w
@@ -18,8 +18,8 @@ import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/format.ts";
 import type { ServerLog } from "../witness/server-log.ts";
+import { type Asking, HistoryWriter, statRecord } from "./history-writer.ts";
 import { type Asked, create } from "./requests.ts";
-import { type Asking, Stage, statRecord } from "./stage.ts";
 import { tamperedLogs } from "./tamper.ts";
 
 export type Twin = "legal" | "bad";
@@ -42,7 +42,7 @@ const EMPTY_RESULTS = { data: "", children: [], acl: [], results: [] };
 
 class Player {
   readonly #twin: Twin;
-  readonly #stage = new Stage();
+  readonly #writer = new HistoryWriter();
   readonly #named = new Map<string, Asking>();
   readonly #tampering: (readonly string[])[] = [];
 
@@ -58,60 +58,60 @@ class Player {
   }
 
   finish(): Played {
-    const lines = this.#stage.end();
+    const lines = this.#writer.end();
     const zxidOf = (name: string): number => this.#asking(name).zxid;
-    return { lines, logs: tamperedLogs(SERVERS, this.#stage, this.#tampering, zxidOf) };
+    return { lines, logs: tamperedLogs(SERVERS, this.#writer, this.#tampering, zxidOf) };
   }
 
   #act(words: readonly string[], alteration: readonly string[]): void {
-    const stage = this.#stage;
+    const writer = this.#writer;
     const [first, ...rest] = words as [string, ...string[]];
     const [name = "", path = ""] = rest;
     if (/^\d+$/.test(first)) return this.#client(Number(first), rest, alteration);
     switch (first) {
       case "order":
-        return stage.order(this.#asking(name));
+        return writer.order(this.#asking(name));
       case "answer":
         return this.#answer(this.#asking(name), rest.slice(1), alteration);
       case "asked":
         return this.#askedNow(this.#asking(name).id);
       case "wait":
-        return stage.wait(Number(name));
+        return writer.wait(Number(name));
       case "log":
         return void this.#tampering.push(rest);
       case "digest":
-        return void stage.digest(Number(name), path);
+        return void writer.digest(Number(name), path);
       case "server":
-        return void stage.line({ kind: "server", t: stage.now, server: Number(name), state: path as "looking" });
+        return void writer.line({ kind: "server", t: writer.now, server: Number(name), state: path as "looking" });
       case "fault":
-        return stage.fault(name, [1]);
+        return writer.fault(name, [1]);
       default:
         throw new Error(`what is "${words.join(" ")}"?`);
     }
   }
 
   #client(proc: number, words: readonly string[], alteration: readonly string[]): void {
-    const stage = this.#stage;
-    const actor = stage.actor(proc);
+    const writer = this.#writer;
+    const actor = writer.actor(proc);
     const [verb, ...rest] = words as [string, ...string[]];
     const at = rest.find((word) => word.startsWith("@"));
     switch (verb) {
       case "connect":
-        stage.connect(actor, Number((rest[0] ?? "s1").slice(1)));
-        return this.#alter(stage.lines.at(-1)!, alteration);
+        writer.connect(actor, Number((rest[0] ?? "s1").slice(1)));
+        return this.#alter(writer.lines.at(-1)!, alteration);
       case "lose": {
-        const from = stage.lines.length;
-        stage.lose(actor);
-        const gone = stage.lines.slice(from).find(({ kind }) => kind === "conn");
+        const from = writer.lines.length;
+        writer.lose(actor);
+        const gone = writer.lines.slice(from).find(({ kind }) => kind === "conn");
         return this.#alter(gone!, alteration);
       }
       case "expires":
-        return stage.expire(actor);
+        return writer.expire(actor);
       case "told":
-        return stage.told(actor);
+        return writer.told(actor);
       case "sees": {
-        const zxid = at === undefined ? stage.last : this.#place(at.slice(1));
-        return this.#alter(stage.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid), alteration);
+        const zxid = at === undefined ? writer.last : this.#place(at.slice(1));
+        return this.#alter(writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid), alteration);
       }
       case "ask":
         return void this.#ask(proc, rest);
@@ -127,16 +127,16 @@ class Player {
 
   #ask(proc: number, words: readonly string[]): Asking {
     const as = words.lastIndexOf("as");
-    const asking = this.#stage.ask(this.#stage.actor(proc), askedOf(as < 0 ? words : words.slice(0, as)));
+    const asking = this.#writer.ask(this.#writer.actor(proc), askedOf(as < 0 ? words : words.slice(0, as)));
     if (as >= 0) this.#named.set(words[as + 1]!, asking);
     return asking;
   }
 
   #answer(asking: Asking, words: readonly string[], alteration: readonly string[]): void {
     const at = alteration.find((word) => word.startsWith("@")) ?? words[0];
-    const line = this.#stage.answer(asking, at === undefined ? undefined : this.#place(at.slice(1)));
+    const line = this.#writer.answer(asking, at === undefined ? undefined : this.#place(at.slice(1)));
     this.#alter(
-      this.#stage.lines.findLast((other) => other === line)!,
+      this.#writer.lines.findLast((other) => other === line)!,
       alteration.filter((word) => !word.startsWith("@")),
       asking,
     );
@@ -152,23 +152,23 @@ class Player {
   #place(text: string): number {
     if (text === "-1") return -1;
     const [, name, offset] = /^(\w+?)([+-]\d+)?$/.exec(text)!;
-    return (name === "last" ? this.#stage.last : this.#asking(name!).zxid) + Number(offset ?? 0);
+    return (name === "last" ? this.#writer.last : this.#asking(name!).zxid) + Number(offset ?? 0);
   }
 
   /** Moves the time of the request to now. */
   #askedNow(id: number): void {
-    const { lines } = this.#stage;
+    const { lines } = this.#writer;
     const at = lines.findIndex((line) => line.kind === "invoke" && line.id === id);
     const [line] = lines.splice(at, 1);
-    this.#stage.wait(1);
-    lines.push({ ...(line as Line & { kind: "invoke" }), t: this.#stage.now });
+    this.#writer.wait(1);
+    lines.push({ ...(line as Line & { kind: "invoke" }), t: this.#writer.now });
   }
 
   #alter(line: Line, alteration: readonly string[], asking?: Asking): void {
     if (alteration.length === 0) return;
     const changed = structuredClone(line) as unknown as Loose;
     for (const word of alteration) this.#alterOne(changed, word, asking);
-    const { lines } = this.#stage;
+    const { lines } = this.#writer;
     lines[lines.indexOf(line)] = changed as unknown as Line;
   }
 
@@ -206,7 +206,7 @@ class Player {
         return;
       case "owner":
         line.res!.stat!["ephemeralOwner"] =
-          value === "none" ? "0x0" : formatSessionId(this.#stage.actor(Number(value)).session);
+          value === "none" ? "0x0" : formatSessionId(this.#writer.actor(Number(value)).session);
         return;
       case "sub": {
         // In the first result of a multi.
@@ -220,7 +220,7 @@ class Player {
 
   /** The Stat that the operation would have returned if it had succeeded. */
   #statFor(asking: Asking, zxid: number): StatRecord {
-    const stat = this.#stage.tree(zxid).stat(pathOf(asking));
+    const stat = this.#writer.tree(zxid).stat(pathOf(asking));
     const blank = { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 };
     return statRecord(stat ?? ({ ...blank, ephemeralOwner: 0n, dataLength: 0, numChildren: 0 } as ClientStat));
   }

@@ -14,21 +14,21 @@ import { writeSnapshot } from "../../cluster/disk/seeded-data-dir.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
+import { HistoryWriter } from "./history-writer.ts";
 import { create } from "./requests.ts";
-import { Stage } from "./stage.ts";
 import { logOf } from "./txns.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "snapshots-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function story(): Stage {
-  const stage = new Stage();
-  const [one, two] = [stage.actor(1), stage.actor(2)];
-  stage.answer(stage.ask(one, create("/a", "0", "persistent")));
-  stage.answer(stage.ask(two, create("/e", "1", "ephemeral")));
-  stage.answer(stage.ask(one, { op: "setData", args: { path: "/a", data: "x", version: -1 } }));
-  stage.answer(stage.ask(two, { op: "getData", args: { path: "/a" } }));
-  return stage;
+function story(): HistoryWriter {
+  const writer = new HistoryWriter();
+  const [one, two] = [writer.actor(1), writer.actor(2)];
+  writer.answer(writer.ask(one, create("/a", "0", "persistent")));
+  writer.answer(writer.ask(two, create("/e", "1", "ephemeral")));
+  writer.answer(writer.ask(one, { op: "setData", args: { path: "/a", data: "x", version: -1 } }));
+  writer.answer(writer.ask(two, { op: "getData", args: { path: "/a" } }));
+  return writer;
 }
 
 /** A snapshot file with the tree after these txns, named after `zxid`. */
@@ -43,25 +43,25 @@ function snapshotOf(txns: readonly Txn[], zxid: Zxid): ServerLog["snapshots"][nu
   return { name, size, zxid, compression: "none", path };
 }
 
-function findings(stage: Stage, snapshot: ServerLog["snapshots"][number]): string[] {
-  const log = { ...serverLogOf(1, [logOf(stage.txns)]), snapshots: [snapshot] };
-  return checkHistory(historyOf(stage.lines), { logs: [log], tickTimeMs: 1000 }).violations.map(
+function findings(writer: HistoryWriter, snapshot: ServerLog["snapshots"][number]): string[] {
+  const log = { ...serverLogOf(1, [logOf(writer.txns)]), snapshots: [snapshot] };
+  return checkHistory(historyOf(writer.lines), { logs: [log], tickTimeMs: 1000 }).violations.map(
     ({ property }) => property,
   );
 }
 
 test.each([3, 4, 5])("a snapshot after %i txns equals the tree of the log", (count) => {
-  const stage = story();
-  stage.end();
-  const snapshot = snapshotOf(stage.txns.slice(0, count), makeZxid(1, count));
-  expect(findings(stage, snapshot)).toEqual([]);
+  const writer = story();
+  writer.end();
+  const snapshot = snapshotOf(writer.txns.slice(0, count), makeZxid(1, count));
+  expect(findings(writer, snapshot)).toEqual([]);
 });
 
 // Txns 1 and 3 create sessions, which are not part of the digest, so a snapshot without them cannot be detected.
 test.each([2, 4, 5])("a snapshot without txn %i is rejected", (gone) => {
-  const stage = story();
-  stage.end();
-  const txns = stage.txns.filter((_, at) => at !== gone - 1);
-  const snapshot = snapshotOf(txns, makeZxid(1, stage.txns.length));
-  expect(findings(stage, snapshot)).toEqual(["I9 snapshots restore the tree"]);
+  const writer = story();
+  writer.end();
+  const txns = writer.txns.filter((_, at) => at !== gone - 1);
+  const snapshot = snapshotOf(txns, makeZxid(1, writer.txns.length));
+  expect(findings(writer, snapshot)).toEqual(["I9 snapshots restore the tree"]);
 });

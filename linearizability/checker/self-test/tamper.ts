@@ -18,21 +18,21 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn, type Txn, type TxnBody } from "../../../src/common/protocol/txn.ts";
 import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
-import { STARTED_AT, type Stage } from "./stage.ts";
+import { type HistoryWriter, STARTED_AT } from "./history-writer.ts";
 import { logOf, withDigests } from "./txns.ts";
 
 const STRANGER = 0x0500000000000001n as SessionId;
 
 export function tamperedLogs(
   servers: readonly number[],
-  stage: Stage,
+  writer: HistoryWriter,
   tampering: readonly (readonly string[])[],
   zxidOf: (name: string) => number,
 ): ServerLog[] {
   return servers.map((server) => {
-    let txns: Txn[] = [...stage.txns];
+    let txns: Txn[] = [...writer.txns];
     for (const [which, verb, ...rest] of tampering) {
-      if (which === "all" || which === String(server)) txns = tampered(txns, verb!, rest, stage, zxidOf);
+      if (which === "all" || which === String(server)) txns = tampered(txns, verb!, rest, writer, zxidOf);
     }
     return serverLogOf(server, [logOf(txns)]);
   });
@@ -42,10 +42,10 @@ function tampered(
   txns: readonly Txn[],
   verb: string,
   [name = "", value = ""]: readonly string[],
-  stage: Stage,
+  writer: HistoryWriter,
   zxidOf: (name: string) => number,
 ): Txn[] {
-  const session = (): SessionId => firstSession(stage, Number(name));
+  const session = (): SessionId => firstSession(writer, Number(name));
   const isIt = ({ zxid }: Txn): boolean => zxid === zxidOf(name);
   const it = (): Txn => txns.find(isIt)!;
   const changed = (change: (body: TxnBody) => object): Txn[] =>
@@ -98,8 +98,8 @@ function with_(txn: Txn, changes: Partial<Txn>): Txn {
   return makeTxn(sessionId, cxid, zxid, time, body, digest);
 }
 
-function firstSession(stage: Stage, proc: number): SessionId {
-  const line = stage.lines.find((one) => one.kind === "conn" && one.proc === proc && one.session !== "0x0");
+function firstSession(writer: HistoryWriter, proc: number): SessionId {
+  const line = writer.lines.find((one) => one.kind === "conn" && one.proc === proc && one.session !== "0x0");
   return BigInt((line as { session: string }).session) as SessionId;
 }
 

@@ -5,7 +5,7 @@ import type { Findings } from "../violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
-import { Fog } from "./uncertain-state.ts";
+import { UncertainState } from "./uncertain-state.ts";
 
 export function resolveByTraces(history: History, findings: Findings): Timeline {
   return new BlackBox(history, findings).run();
@@ -32,7 +32,7 @@ class BlackBox {
   readonly #open = new Map<string, Effect[]>();
   /** By unanswered operation: it can only have taken effect after this zxid. */
   readonly #after = new Map<number, number>();
-  readonly #fog = new Fog();
+  readonly #uncertain = new UncertainState();
 
   constructor(history: History, findings: Findings) {
     const { count } = history.operations;
@@ -73,7 +73,7 @@ class BlackBox {
     this.#settle(i, Fate.ordered, zxid);
     if (this.#history.operations.outcome[i] !== Outcome.ok) return;
     for (const effect of effectsOf(this.#history.operations, i)) {
-      if (effect.mortal) this.#fog.add({ ...effect, kind: "delete" }, zxid);
+      if (effect.mortal) this.#uncertain.add({ ...effect, kind: "delete" }, zxid);
     }
   }
 
@@ -81,7 +81,7 @@ class BlackBox {
     this.#fate[i] = Fate.unknown;
     this.#after.set(i, after);
     for (const effect of effectsOf(this.#history.operations, i)) {
-      this.#fog.add(effect, after);
+      this.#uncertain.add(effect, after);
       const others = this.#open.get(effect.path);
       if (others === undefined) this.#open.set(effect.path, [effect]);
       else others.push(effect);
@@ -103,7 +103,8 @@ class BlackBox {
       if (!isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.fail) continue;
       for (const { owner, path, unnumbered } of effectsOf(operations, i)) {
         const until = last.get(owner) ?? 0;
-        if (owner !== 0 && until < Number.POSITIVE_INFINITY) this.#fog.add({ path, kind: "delete", unnumbered }, until);
+        if (owner !== 0 && until < Number.POSITIVE_INFINITY)
+          this.#uncertain.add({ path, kind: "delete", unnumbered }, until);
       }
     }
   }
@@ -194,7 +195,7 @@ class BlackBox {
       type: null,
       fate: this.#fate,
       place: this.#place,
-      fog: this.#fog,
+      uncertain: this.#uncertain,
       complete: false,
       wholeUntil: Number.POSITIVE_INFINITY,
     };

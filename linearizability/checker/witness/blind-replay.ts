@@ -35,13 +35,13 @@ export class BlindReplay {
 
   /** Whether the effect or the answer of this write depends on something uncertain. */
   takes(i: number, zxid: number): boolean {
-    const { fog, fate } = this.#timeline;
+    const { uncertain, fate } = this.#timeline;
     const { operations } = this.#history;
     if (fate[i] === Fate.resolved) return true;
-    if (fog.isEmpty) return false;
+    if (uncertain.isEmpty) return false;
     const subs = operations.op[i] === Op.multi ? (operations.extra[i]!.ops ?? []) : [];
-    if (subs.some(({ op, args }) => op === "check" && fog.node(args.path, zxid))) return true;
-    return effectsOf(operations, i).some((effect) => fog.write(effect, zxid));
+    if (subs.some(({ op, args }) => op === "check" && uncertain.node(args.path, zxid))) return true;
+    return effectsOf(operations, i).some((effect) => uncertain.write(effect, zxid));
   }
 
   /** Changes that watchers may be notified of. */
@@ -68,7 +68,7 @@ export class BlindReplay {
   }
 
   hidesRead(i: number): boolean {
-    return this.#timeline.fog.node(this.#history.operations.path[i]!, this.#timeline.place[i]!);
+    return this.#timeline.uncertain.node(this.#history.operations.path[i]!, this.#timeline.place[i]!);
   }
 
   /** Returns null if the answer is possible. */
@@ -106,7 +106,7 @@ export class BlindReplay {
     const below = path === "/" ? "/" : `${path}/`;
     const names = this.#history.operations.extra[i]!.children ?? [];
     const found = new Set(names);
-    const hidden = (name: string): boolean => this.#timeline.fog.node(below + name, zxid);
+    const hidden = (name: string): boolean => this.#timeline.uncertain.node(below + name, zxid);
     return (
       found.size === names.length &&
       [...found].every((name) => node.children.has(name) || hidden(name)) &&

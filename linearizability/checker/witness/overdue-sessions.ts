@@ -8,7 +8,7 @@ import type { Connection } from "../../history/format.ts";
 import type { History, Noted } from "../../history/history.ts";
 import { Op, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
-import { outagesOf, Quiet } from "../fault-free-periods.ts";
+import { FaultFreePeriods, outagesOf } from "../fault-free-periods.ts";
 import type { Findings } from "../violation.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -24,7 +24,7 @@ interface Gone {
 export function checkOverdueSessions(history: History, timeline: Timeline, findings: Findings): void {
   const gone = goneClients(history);
   if (gone.size === 0) return;
-  const quiet = new Quiet(history, 0, outagesOf(history));
+  const quiet = new FaultFreePeriods(history, 0, outagesOf(history));
   const seen = lastSeen(history, gone);
   const closed = closedAt(history, timeline);
   for (const [session, { last, timeoutMs }] of gone) {

@@ -340,8 +340,9 @@ class Replay {
 
   #isListOf(i: number, node: ModelNode): boolean {
     const { operations } = this.#history;
-    const { fog, place } = this.#timeline;
-    if (this.#blind !== null && fog.list(operations.path[i]!, place[i]!)) return this.#blind.fitsChildren(i, node);
+    const { uncertain, place } = this.#timeline;
+    if (this.#blind !== null && uncertain.list(operations.path[i]!, place[i]!))
+      return this.#blind.fitsChildren(i, node);
     return sameNames(operations.extra[i]!.children ?? [], node.children);
   }
 
@@ -410,7 +411,7 @@ class Replay {
       differs("dataLength", expected.dataLength, stats[at + 9]!) ??
       differs("ctime", expected.ctime, stats[at + 3]!) ??
       differs("mtime", expected.mtime, stats[at + 4]!);
-    if (own !== null || this.#timeline.fog.list(operations.path[i]!, this.#timeline.place[i]!)) return own;
+    if (own !== null || this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)) return own;
     return (
       differs("cversion", expected.cversion, stats[at + 6]!) ??
       differs("pzxid", expected.pzxid, stats[at + 2]!) ??

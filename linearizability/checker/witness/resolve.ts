@@ -7,7 +7,7 @@ import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
-import { Fog } from "./uncertain-state.ts";
+import { UncertainState } from "./uncertain-state.ts";
 
 /** Headers of G's txns as columns. */
 interface Headers {
@@ -67,7 +67,7 @@ class Resolver {
       time: this.#headers.time,
       txn: (row) => this.#log.txn(row),
       type: this.#headers.type,
-      fog: new Fog(),
+      uncertain: new UncertainState(),
       fate: this.#fate,
       place: this.#place,
       complete: this.#log.isWhole,

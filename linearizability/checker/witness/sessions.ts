@@ -8,7 +8,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
-import { Quiet } from "../fault-free-periods.ts";
+import { FaultFreePeriods } from "../fault-free-periods.ts";
 import type { Findings, Property } from "../violation.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -39,7 +39,7 @@ export function checkSessions(history: History, timeline: Timeline, tickTimeMs: 
   if (timeline.type === null) return;
   const sessions = gather(history, timeline);
   checkReadsAfterEnd(history, timeline, sessions, findings);
-  const quiet = new Quiet(history, GRACE_US);
+  const quiet = new FaultFreePeriods(history, GRACE_US);
   for (const session of sessions.values()) {
     if (session.connectedLine < 0) continue;
     const name = history.operations.sessions.text(history.operations.sessions.ids[session.index]!);
@@ -172,7 +172,7 @@ function checkEarly(
   timeline: Timeline,
   session: Session,
   tickTimeMs: number,
-  quiet: Quiet,
+  quiet: FaultFreePeriods,
   add: (op: number, summary: string) => void,
 ): void {
   const { closed, servedAt, servedOp, timeoutMs } = session;

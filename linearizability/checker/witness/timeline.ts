@@ -4,7 +4,7 @@
  * was found (black-box.ts).
  */
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import type { Fog } from "./uncertain-state.ts";
+import type { UncertainState } from "./uncertain-state.ts";
 
 export const Fate = {
   /** Did not take effect, or provides no information. */
@@ -37,7 +37,7 @@ export interface Timeline {
   /** By operation: its zxid in the order, for reads that of their reply; -1 if it has none. */
   readonly place: Float64Array;
   /** Empty with logs. */
-  readonly fog: Fog;
+  readonly uncertain: UncertainState;
   /** Whether no row is missing. */
   readonly complete: boolean;
   /** No row is missing up to this zxid; after it, the tree is unknown. */

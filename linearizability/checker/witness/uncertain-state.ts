@@ -10,7 +10,7 @@ import { type Effect, withoutNumber } from "./effects.ts";
 /** By path: the largest zxid up to which the state is certain. */
 type Limits = Map<string, number>;
 
-export class Fog {
+export class UncertainState {
   /** Limits for data, Stat and existence of a node. */
   readonly #nodes: Limits = new Map();
   /** Limits for the list of children and the parts of the Stat that depend on it. */

@@ -4,7 +4,7 @@ import { parentOf } from "../../../spec/models/znode-tree.ts";
 import type { History } from "../../history/history.ts";
 import { Op } from "../../history/operations.ts";
 import type { Timeline } from "./timeline.ts";
-import type { Fog } from "./uncertain-state.ts";
+import type { UncertainState } from "./uncertain-state.ts";
 
 export interface WatchedChange {
   readonly zxid: number;
@@ -18,11 +18,11 @@ export class WatchedChanges {
   /** All changes below the roots of recursive watches. */
   readonly #below = new Map<string, WatchedChange[]>();
 
-  readonly #fog: Fog;
+  readonly #uncertain: UncertainState;
 
   /** Prepares for all watches in the history. */
-  constructor({ operations }: History, { fog }: Timeline) {
-    this.#fog = fog;
+  constructor({ operations }: History, { uncertain }: Timeline) {
+    this.#uncertain = uncertain;
     for (let i = 0; i < operations.count; i++) {
       const recursive = operations.op[i] === Op.addWatch && operations.extra[i]!.watches === "persistentRecursive";
       if (recursive) this.#below.set(operations.path[i]!, []);
@@ -44,7 +44,7 @@ export class WatchedChanges {
 
   /** Whether watches on this path can be judged. */
   isCertain(path: string, recursive: boolean): boolean {
-    return !this.#fog.hidesChanges(path, recursive);
+    return !this.#uncertain.hidesChanges(path, recursive);
   }
 
   of(path: string): readonly WatchedChange[] {

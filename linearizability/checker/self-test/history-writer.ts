@@ -65,7 +65,7 @@ export class Actor {
   }
 }
 
-export class Stage {
+export class HistoryWriter {
   readonly lines: Line[] = [];
   readonly txns: Txn[] = [];
   /** What each txn has done to the tree. */
