@@ -17,7 +17,7 @@ export interface CompareOptions {
 }
 
 /** Records the present commit as the baseline for later runs. */
-export interface RecordOptions {
+interface RecordOptions {
   readonly kind: "record";
 }
 

@@ -49,7 +49,7 @@ export type Scenario = LoadScenario | EventScenario;
 const NODES = 1000;
 const VALUE_BYTES = 1024;
 /** Rate if there is no result of a peer to derive it from. */
-export const DEFAULT_RATE = 20_000;
+const DEFAULT_RATE = 20_000;
 
 const GOALS: readonly string[] = [
   "1-50x50-r100",

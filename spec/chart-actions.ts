@@ -24,7 +24,7 @@ export interface HotParams {
 /**
  * "leader.ack": the core and its function. A template type makes TypeScript infer each name in a chart as a literal.
  */
-export type HandlerName = `${string}.${string}`;
+type HandlerName = `${string}.${string}`;
 
 /**
  * Every `[event type, handler name]` that a chart's configuration marks as hot, at any depth. `hot-handlers.ts`

@@ -25,7 +25,7 @@ import { recoveryMachine } from "./storage/recovery.machine.ts";
 
 /** The sections of docs/charts/index.html, in this order. */
 export const CHART_ROLES = ["Ensemble", "Sessions", "Storage", "Client"] as const;
-export type ChartRole = (typeof CHART_ROLES)[number];
+type ChartRole = (typeof CHART_ROLES)[number];
 
 export interface Chart {
   readonly role: ChartRole;

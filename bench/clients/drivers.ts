@@ -28,7 +28,7 @@ export const WARM_MS = 1000;
 export const MEASURED_MS = 1500;
 
 /** A connected client. Both requests concern the node /measured and resolve when the reply is there. */
-export interface Driver {
+interface Driver {
   get(): Promise<unknown>;
   set(data: Buffer): Promise<unknown>;
   close(): Promise<void>;

@@ -8,7 +8,7 @@ import { Random } from "../../src/testing/random.ts";
 import type { Change } from "../results.ts";
 
 /** Smaller changes are not reported: the layout of the code in memory alone can cause them between two builds. */
-export const LEAST_NAMED = 0.05;
+const LEAST_NAMED = 0.05;
 /** Changes of this size must be reported. */
 const MUST_BE_NAMED = Math.log1p(0.1);
 /** A change is suspected if it differs from zero by this many standard errors. */

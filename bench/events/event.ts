@@ -28,8 +28,6 @@ export interface Seed {
 
 export type Event = (context: EventContext) => Promise<EventMeasurement>;
 
-export const MIB = 2 ** 20;
-
 export function figure(name: string, value: number, unit: Unit): Figure {
   return { name, value, unit };
 }

@@ -74,7 +74,7 @@ function describeSub({ op, args }: SubOperation): string {
   }
 }
 
-export function describeNames(names: readonly string[]): string {
+function describeNames(names: readonly string[]): string {
   const shown = [...names].sort().slice(0, 8).join(", ");
   return names.length > 8 ? `{${shown}, … ${names.length} in all}` : `{${shown}}`;
 }

@@ -79,7 +79,7 @@ export function isRecordBroken({ reason }: Doubt): boolean {
 }
 
 /** Maximum number of violations that are kept per anomaly. */
-export const MAX_PER_ANOMALY = 20;
+const MAX_PER_ANOMALY = 20;
 
 /** Collects violations: keeps the first ones of each kind and counts all. */
 export class Findings {

@@ -17,7 +17,7 @@ import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
 export type Role = "looking" | "following" | "leading" | "observing";
 
-export interface ClusterEvents {
+interface ClusterEvents {
   started(server: ServerProcess): void;
   ended(server: ServerProcess, how: string, expected: boolean): void;
   role(server: ServerProcess, role: Role, epoch: number | null): void;

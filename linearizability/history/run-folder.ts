@@ -14,7 +14,7 @@ import {
 } from "./format.ts";
 
 /** NO_RUN: the path does not exist. NO_HISTORY: the folder has no history. */
-export class RunError extends OperatingError<"NO_RUN" | "NO_HISTORY"> {}
+class RunError extends OperatingError<"NO_RUN" | "NO_HISTORY"> {}
 
 export interface RunFolder {
   /** null if there is only a history without a run folder. */

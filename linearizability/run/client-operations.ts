@@ -13,7 +13,7 @@ import type {
   SubResult,
 } from "../history/format.ts";
 
-export type Run = <T>(
+type Run = <T>(
   op: Operation["op"],
   args: Arguments,
   call: () => Promise<T>,
@@ -175,7 +175,7 @@ function subResult(result: MultiResult): SubResult {
   }
 }
 
-export function statRecord(stat: Stat): StatRecord {
+function statRecord(stat: Stat): StatRecord {
   return { ...stat, ephemeralOwner: formatSessionId(stat.ephemeralOwner as Parameters<typeof formatSessionId>[0]) };
 }
 

@@ -239,7 +239,7 @@ export class RecordedClient {
   }
 }
 
-export function errorName(code: number): string {
+function errorName(code: number): string {
   return CODE_NAMES.get(code) ?? String(code);
 }
 

@@ -116,7 +116,7 @@ export function planRun(asked: Asked): RunPlan {
 }
 
 /** Number of strikes, each followed by a pause, that fit into a run. */
-export function strikesIn(seconds: number): number {
+function strikesIn(seconds: number): number {
   return Math.floor((seconds * 1000 - QUIET_MS) / (HOLD_MS + CALM_MS));
 }
 

@@ -9,7 +9,7 @@ const ACTORS = 4;
 const PER_SECOND = 15;
 
 /** Initial balance of each of the eight accounts. */
-export const OPENING_BALANCE = 100;
+const OPENING_BALANCE = 100;
 
 export const bank: Workload = {
   name: "bank",

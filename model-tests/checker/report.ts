@@ -83,7 +83,7 @@ export function detailLines(report: Report): string[] {
 }
 
 /** Upper bound for the probability that two of n states have the same 64-bit fingerprint. */
-export function collisionChance(states: number): number {
+function collisionChance(states: number): number {
   return (states * states) / 2 ** 65;
 }
 

@@ -20,7 +20,7 @@ import { CONTAINER_OWNER, ttlOwner } from "../../src/server/tree/ephemeral-owner
 import type { Znode } from "../../src/server/tree/store/znode-records.ts";
 import { txnBodyOf } from "../../src/testing/support/model-txns.ts";
 
-export const SESSIONS = [0x0100000000000001n, -0x7000000000000000n, 0x02ffffffffffffffn].map((id) => id as SessionId);
+const SESSIONS = [0x0100000000000001n, -0x7000000000000000n, 0x02ffffffffffffffn].map((id) => id as SessionId);
 
 const ACLS: readonly (readonly Acl[])[] = [
   [{ perms: 31, scheme: "world", id: "anyone" }],

@@ -33,7 +33,7 @@ export function withGuards<M extends AnyStateMachine>(machine: M, guards: Readon
 /** Only in `following`, since the models have no observers. */
 export const inSync = (state: string): string => `following.synchronization.${state}`;
 
-export function nodeAt(config: ChartNode, path: string): ChartNode {
+function nodeAt(config: ChartNode, path: string): ChartNode {
   let node = config;
   for (const name of path === "" ? [] : path.split(".")) {
     const child = node.states?.[name];

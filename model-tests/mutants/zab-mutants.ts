@@ -43,7 +43,7 @@ class HastyLeader extends Peer {
   }
 }
 
-export const WIRING_MUTANTS: readonly ZabMutant[] = [
+const WIRING_MUTANTS: readonly ZabMutant[] = [
   {
     name: "a role acknowledges before the fsync",
     story: "The role's core is correct, but it is told of an fsync that has not happened.",
@@ -69,7 +69,7 @@ export const WIRING_MUTANTS: readonly ZabMutant[] = [
   },
 ];
 
-export const ZAB_CORE_MUTANTS: readonly ZabMutant[] = [
+const ZAB_CORE_MUTANTS: readonly ZabMutant[] = [
   ...SYNC_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...EPOCH_MUTANTS,

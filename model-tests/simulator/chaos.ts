@@ -13,7 +13,7 @@ import { READ_ONLY_MODE, readEverywhere } from "./read-only-clients.ts";
 import { World } from "./world.ts";
 
 /** The faults of a simulated ensemble; see chaos.ts. */
-export type Fault =
+type Fault =
   | "kill"
   | "powerLoss"
   | "pause"

@@ -5,7 +5,7 @@ import { actionType, pathOf } from "../../src/common/charts/hot-table.ts";
 import { assignments, effectNames } from "./effect-names.ts";
 
 /** "elsewhere" represents a state of another figure. */
-export type StateKind = "atomic" | "compound" | "parallel" | "final" | "history" | "elsewhere";
+type StateKind = "atomic" | "compound" | "parallel" | "final" | "history" | "elsewhere";
 
 export interface DrawnState {
   /** Dotted path; "" is the chart itself. */
@@ -58,7 +58,7 @@ export interface DrawnTransition extends Told {
   readonly reenters: boolean;
 }
 
-export interface DrawnHot extends Told {
+interface DrawnHot extends Told {
   readonly event: string;
   readonly source: EventSource | undefined;
   readonly handler: string;

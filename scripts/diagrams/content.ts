@@ -3,7 +3,7 @@ import type { DrawnEdge, DrawnState, DrawnTransition, Told } from "./chart-model
 import type { Coverage, CoverageSource } from "./coverage.ts";
 import { LINE_HEIGHT, type Line, NBSP, type Span, type Style, widthOf, wrap } from "./text.ts";
 
-export type BlockKind = "title" | "description" | "behaviour" | "hot";
+type BlockKind = "title" | "description" | "behaviour" | "hot";
 
 export interface Row {
   readonly line: Line;

@@ -14,14 +14,14 @@
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn } from "../chart-actions.ts";
 
-export interface ClientConnectionInput {
+interface ClientConnectionInput {
   /** Requested session timeout in ms. */
   readonly timeoutMs: number;
   /** Number of servers in the list. */
   readonly servers: number;
 }
 
-export interface ClientConnectionContext extends ClientConnectionInput {
+interface ClientConnectionContext extends ClientConnectionInput {
   /** Session timeout T in ms: the requested one, then the one granted by the server. */
   readonly timeoutMs: number;
   /** Number of connection attempts since the last connection that served. */

@@ -29,9 +29,9 @@ import {
 import { type Ballot, beats } from "./vote-order.ts";
 
 /** FastLeaderElection.finalizeWait and notification intervals, in ms. */
-export const FINALIZE_WAIT_MS = 200;
+const FINALIZE_WAIT_MS = 200;
 export const MIN_NOTIFICATION_INTERVAL_MS = 200;
-export const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
+const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
 
 /**
  * With an election every millisecond, this round would be reached after 9000 years. Votes of later rounds are invalid

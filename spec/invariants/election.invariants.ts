@@ -48,7 +48,7 @@ export interface ElectionWorld {
   historyOf(server: ServerId): ElectionHistory;
 }
 
-export interface ElectionStep {
+interface ElectionStep {
   readonly before: ElectionWorld;
   readonly after: ElectionWorld;
   /** The decision of the server that finished its election in this step, if any. */
@@ -222,7 +222,7 @@ export const ELECTION_GOALS = {
 } as const;
 
 /** Servers start with epochs up to this one. */
-export const LAST_START_EPOCH = 1;
+const LAST_START_EPOCH = 1;
 
 function isEnsemble(
   quorum: QuorumConfig,
@@ -281,7 +281,7 @@ function isSameVote(a: Vote, b: Vote): boolean {
 }
 
 /** The order of votes, and of the histories that they represent. */
-export function compareVotes(a: Vote, b: Vote): number {
+function compareVotes(a: Vote, b: Vote): number {
   return a.peerEpoch - b.peerEpoch || a.zxid - b.zxid || a.leader - b.leader;
 }
 

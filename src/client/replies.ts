@@ -78,7 +78,7 @@ export type ReadResult =
   | { readonly type: "getChildren"; readonly children: readonly string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
-export function readResults(results: readonly WireResult[]): ReadResult[] {
+function readResults(results: readonly WireResult[]): ReadResult[] {
   return results.map((result) => {
     if (result.type === OpCode.getData) {
       return { type: "getData", data: result.data === null ? null : Buffer.from(result.data), stat: result.stat };

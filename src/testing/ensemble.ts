@@ -33,7 +33,7 @@ const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h
 export type Duration = number | `${number} ${"ms" | "s" | "min" | "h"}` | `${number}${"ms" | "s" | "min" | "h"}`;
 
 /** @throws RangeError if it is not one */
-export function milliseconds(duration: Duration): number {
+function milliseconds(duration: Duration): number {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(String(duration));
   const unit = match?.[2] === "" ? 1 : UNITS[match?.[2] ?? ""];
   if (match === null || unit === undefined) {

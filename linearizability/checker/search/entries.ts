@@ -156,7 +156,7 @@ function clientOf({ proc, session }: Operations, i: number): number {
  * By operation: the time by which it had taken effect, that is of the first answer with its value. `ops`: the
  * operations of a partition.
  */
-export function shownIn(operations: Operations, ops: readonly number[]): Map<number, number> {
+function shownIn(operations: Operations, ops: readonly number[]): Map<number, number> {
   const { op, outcome, path, data, completed } = operations;
   const shown = new Map<number, number>();
   if (!ops.some((i) => op[i] === Op.setData && outcome[i] === Outcome.info)) return shown;

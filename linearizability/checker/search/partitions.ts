@@ -22,7 +22,7 @@ export interface Partition {
   readonly told: ReadonlyMap<number, Told>;
 }
 
-export interface Told {
+interface Told {
   readonly there: readonly string[];
   readonly gone: readonly string[];
 }
@@ -31,7 +31,7 @@ export interface Told {
 const MOST_JOINED = 300;
 
 /** The paths that affect the operation's effect or answer. Empty if the search cannot judge it. */
-export function pathsOf(operations: Operations, i: number): string[] {
+function pathsOf(operations: Operations, i: number): string[] {
   switch (operations.op[i]!) {
     case Op.create:
       return [createdName(operations, i)];

@@ -29,7 +29,7 @@ export interface SearchVerdict {
   readonly stuck: Stuck | null;
 }
 
-export interface Stuck {
+interface Stuck {
   readonly partition: string;
   readonly order: readonly number[];
   readonly op: number;
@@ -147,7 +147,7 @@ class Rotation {
   }
 }
 
-export function stuckOf({ problem, search }: { readonly problem: Problem; readonly search: Search }): Stuck {
+function stuckOf({ problem, search }: { readonly problem: Problem; readonly search: Search }): Stuck {
   const { entries, name } = problem;
   return {
     partition: name,

@@ -1,7 +1,7 @@
 /** The changes of each znode by a write, derived from its request and answer. Used in black-box mode. */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
-import { Op, type Operations, Outcome, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, type Operations, STAT_WIDTH } from "../../history/operations.ts";
 
 export interface Effect {
   readonly op: number;
@@ -80,9 +80,4 @@ export function withoutNumber(path: string): string | null {
     if (code < 0x30 || code > 0x39) return null;
   }
   return path.slice(0, -SEQUENCE_DIGITS);
-}
-
-/** Whether the operation certainly took effect. */
-export function isDone(operations: Operations, i: number): boolean {
-  return operations.outcome[i] === Outcome.ok;
 }

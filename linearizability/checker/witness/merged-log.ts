@@ -367,7 +367,7 @@ function plain(value: unknown): unknown {
  * Number of gaps, from the first one on, that are bridged. After an unbridged gap, the tree is unknown.
  * @param answered returns the largest zxid up to a given one that a client received
  */
-export function bridgedBy(log: MergedLog, gaps: readonly LogGap[], answered: (upTo: number) => number): number {
+function bridgedBy(log: MergedLog, gaps: readonly LogGap[], answered: (upTo: number) => number): number {
   if (gaps.length === 0 || gaps[0]!.before < 0) return 0;
   const database = new Database({ extendedTypes: true });
   let bridged = 0;

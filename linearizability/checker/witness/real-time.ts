@@ -65,7 +65,7 @@ function addFuture(operations: Operations, i: number, later: number, { place }: 
  * Finds the largest zxid in answers up to a given time, with prefix maxima over the completions. Reads count too: a
  * value that was read is committed, whether its writer has received an answer or not.
  */
-export class AnsweredBy {
+class AnsweredBy {
   readonly #times: Float64Array;
   readonly #ops: Int32Array;
 

@@ -434,7 +434,7 @@ function isFailedMulti({ body }: Txn): boolean {
   return body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error);
 }
 
-export function describeOutcome(outcome: Outcome = NO_EFFECT): string {
+function describeOutcome(outcome: Outcome = NO_EFFECT): string {
   if (outcome.results !== undefined) return outcome.results.map(({ err }) => err ?? "OK").join(", ");
   return outcome.err ?? outcome.path ?? "success";
 }

@@ -336,6 +336,6 @@ class WatchCheck {
   }
 }
 
-export function describeEvent({ proc, type, path }: WatchEvent): string {
+function describeEvent({ proc, type, path }: WatchEvent): string {
   return `p${proc}: event ${type} ${path}`;
 }

@@ -9,7 +9,7 @@ import { Link, type LinkKind } from "./link.ts";
 import type { Wire } from "./wire.ts";
 
 /** Represents clients as the start of a link. */
-export const CLIENTS = 0;
+const CLIENTS = 0;
 
 export type PeerPort = "quorum" | "election";
 export const PEER_PORTS: readonly PeerPort[] = ["quorum", "election"];

@@ -266,7 +266,7 @@ export interface Extent {
 
 const EMPTY_TREE_NODES = new Database().nodeCount;
 
-export function extentOf(database: Database): Extent {
+function extentOf(database: Database): Extent {
   const txns = database.sessions.size + database.nodeCount - EMPTY_TREE_NODES;
   return { last: database.lastProcessedZxid, txns };
 }

@@ -6,7 +6,7 @@ import { writeInitialMessage } from "../../../src/common/protocol/quorum/notific
 import { type Electorate, IsolatedElectionRole, peerAt } from "../paths/rigs/isolated-election-role.ts";
 
 /** Whether a message is a server's introduction, which begins with a negative number, or a notification. */
-export const isIntroduction = (bytes: Buffer): boolean => bytes.readInt32BE(0) < 0;
+const isIntroduction = (bytes: Buffer): boolean => bytes.readInt32BE(0) < 0;
 
 export class RealVoter {
   readonly #self: number;

@@ -29,7 +29,7 @@ export async function replayFile({ check: title, property, kind, ordinals }: Rep
   return { ...result, name: check.name, property, kind, isMutant: mutant !== undefined };
 }
 
-export function runReal(model: Model<unknown>, bounds: string, ordinals: readonly number[]): ReplayResult {
+function runReal(model: Model<unknown>, bounds: string, ordinals: readonly number[]): ReplayResult {
   if ("bounds" in model) return new SessionReplay(model as SessionModel).run(traceOf(model, ordinals));
   if ("elects" in model) return new ElectionReplay(model as ElectionModel).run(traceOf(model, ordinals));
   if ("joined" in model) return replayJoined(model as JoinedModel, traceOf(model, ordinals));

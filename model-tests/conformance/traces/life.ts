@@ -442,7 +442,7 @@ function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-h
 }
 
 /** The data that an event has from the packet or fact that caused it. */
-export function carried(event: string, zxid: number): readonly [name: string, value: number | undefined] {
+function carried(event: string, zxid: number): readonly [name: string, value: number | undefined] {
   switch (event) {
     case "LEADERINFO":
     case "NEWLEADER":

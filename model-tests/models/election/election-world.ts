@@ -74,7 +74,7 @@ const CRASHES = 1;
 const BREAKS = 1 << 4;
 const EPOCHS = 1 << 8;
 
-export function historyWord(epoch: number, zxid: number): number {
+function historyWord(epoch: number, zxid: number): number {
   return epoch * 64 + zxid;
 }
 export const epochOfWord = (word: number): Epoch => (word >> 6) as Epoch;

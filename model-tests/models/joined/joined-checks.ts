@@ -20,7 +20,7 @@ export const START: JoinedBounds = {
   prompt: false,
 };
 /** Writes start while servers are still joining. */
-export const START_WRITING: JoinedBounds = { ...START, txns: 1, rounds: 2 };
+const START_WRITING: JoinedBounds = { ...START, txns: 1, rounds: 2 };
 /** One server starts at any time; it either joins or takes part in the election. */
 export const LATE: JoinedBounds = { ...START, late: [1], rounds: 2 };
 /** The late server would win among equal ones, but follows another. */
@@ -32,12 +32,12 @@ export const CRASH_AGAIN: JoinedBounds = { ...CRASH, rounds: 3, prompt: true };
 /** Two servers serve when their link breaks; the third one starts at any time. */
 export const BREAK: JoinedBounds = { ...CRASH, serving: 2, late: [1], crashes: 0, breaks: 1 };
 /** Crashes during the first election or before the first leader serves. */
-export const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2 };
+const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2 };
 /** Crashes and broken links together. */
 export const BOTH: JoinedBounds = { ...CRASH, breaks: 1, prompt: true };
-export const WHOLE: JoinedBounds = { ...CRASH, breaks: 1 };
+const WHOLE: JoinedBounds = { ...CRASH, breaks: 1 };
 /** Txns of two epochs. */
-export const TWO_TXNS: JoinedBounds = { ...CRASH, txns: 2, prompt: true };
+const TWO_TXNS: JoinedBounds = { ...CRASH, txns: 2, prompt: true };
 
 const SERVED = ["all servers serve", "QuorumFollows"];
 const ELECTED = [...SERVED, "ElectedAgain", "JoinsLate"];

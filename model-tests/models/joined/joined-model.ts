@@ -61,8 +61,6 @@ class JoinedState extends ZabState implements ElectionView {
   }
 }
 
-export type { JoinedState };
-
 /** A model that can be replayed from the start of its servers. */
 export interface JoinedModel extends Model<JoinedState> {
   readonly joined: JoinedBounds;

@@ -50,7 +50,7 @@ export const TWO_TO_THREE: ReconfigBounds = {
 };
 
 /** A leader removes itself. */
-export const WITHOUT_LEADER: ReconfigBounds = {
+const WITHOUT_LEADER: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 3,
   serving: 3,

@@ -19,7 +19,7 @@ interface ScriptedRequest {
 const openSession: op.RawRequest = [OpCode.createSession, (w) => w.int(10_000)];
 const ofFirst = (text: string, request: op.RawRequest): ScriptedRequest => ({ text, session: FIRST_SESSION, request });
 
-export const SEQUENTIAL_PARENT = "/a";
+const SEQUENTIAL_PARENT = "/a";
 const NEXT_SEQUENTIAL = op.create(`${SEQUENTIAL_PARENT}/n-`, { flags: CreateFlags.persistentSequential });
 
 export const REQUESTS: Readonly<Record<string, ScriptedRequest>> = {

@@ -52,9 +52,9 @@ export interface SessionBounds {
   readonly connected: boolean;
 }
 
-export type View = SessionView & ClientWorld & WatchWorld;
+type View = SessionView & ClientWorld & WatchWorld;
 type Invariant = { readonly name: string; holds(view: View): boolean };
-export const ALL_INVARIANTS: readonly Invariant[] = [...SESSION_INVARIANTS, ...CLIENT_INVARIANTS, ...WATCH_INVARIANTS];
+const ALL_INVARIANTS: readonly Invariant[] = [...SESSION_INVARIANTS, ...CLIENT_INVARIANTS, ...WATCH_INVARIANTS];
 
 export interface SessionModelOptions {
   readonly name: string;

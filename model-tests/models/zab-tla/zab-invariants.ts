@@ -16,10 +16,10 @@ interface Delivered {
 }
 
 /** "Should not be triggered": no action reached a condition that the specification declares impossible. */
-export const shouldNotBeTriggered = always<ZabState>("ShouldNotBeTriggered", (z) => z.violated === 0);
+const shouldNotBeTriggered = always<ZabState>("ShouldNotBeTriggered", (z) => z.violated === 0);
 
 /** At most one established leader per epoch at any time. */
-export const leadership1 = always<ZabState>("Leadership1", (z) => {
+const leadership1 = always<ZabState>("Leadership1", (z) => {
   for (let i = 0; i < z.servers; i++)
     for (let j = i + 1; j < z.servers; j++)
       if (isEstablished(z, i) && isEstablished(z, j) && z.currentEpoch[i] === z.currentEpoch[j]) return false;
@@ -27,7 +27,7 @@ export const leadership1 = always<ZabState>("Leadership1", (z) => {
 });
 
 /** At most one established leader per epoch in the whole run. */
-export const leadership2 = always<ZabState>("Leadership2", (z) => {
+const leadership2 = always<ZabState>("Leadership2", (z) => {
   const all = (1 << z.servers) - 1;
   for (let epoch = 1; epochLeaderShift(z.servers, epoch) < 31; epoch++) {
     const leaders = (z.epochLeader >> epochLeaderShift(z.servers, epoch)) & all;
@@ -37,7 +37,7 @@ export const leadership2 = always<ZabState>("Leadership2", (z) => {
 });
 
 /** The committed histories of two servers are equal up to the length of the shorter one. */
-export const prefixConsistency = always<ZabState>("PrefixConsistency", (z) => {
+const prefixConsistency = always<ZabState>("PrefixConsistency", (z) => {
   for (let i = 0; i < z.servers; i++) {
     for (let j = i + 1; j < z.servers; j++) {
       const shorter = Math.min(z.committed[i] as number, z.committed[j] as number);
@@ -48,7 +48,7 @@ export const prefixConsistency = always<ZabState>("PrefixConsistency", (z) => {
 });
 
 /** A follower delivers only txns that a primary has broadcast. */
-export const integrity = always<ZabState>("Integrity", (z) => {
+const integrity = always<ZabState>("Integrity", (z) => {
   for (let i = 0; i < z.servers; i++) {
     if (z.state[i] !== FOLLOWING) continue;
     for (let at = 0; at < (z.committed[i] as number); at++) {
@@ -60,7 +60,7 @@ export const integrity = always<ZabState>("Integrity", (z) => {
 });
 
 /** If two followers deliver txns, one of them delivers all of the other's. */
-export const agreement = always<ZabState>("Agreement", (z) => {
+const agreement = always<ZabState>("Agreement", (z) => {
   for (let i = 0; i < z.servers; i++) {
     for (let j = i + 1; j < z.servers; j++) {
       if (z.state[i] !== FOLLOWING || z.state[j] !== FOLLOWING) continue;
@@ -73,7 +73,7 @@ export const agreement = always<ZabState>("Agreement", (z) => {
 });
 
 /** A server that delivers b has delivered everything that any server delivers before b. */
-export const totalOrder = always<ZabState>("TotalOrder", (z) => {
+const totalOrder = always<ZabState>("TotalOrder", (z) => {
   for (let i = 0; i < z.servers; i++) {
     for (let j = 0; j < z.servers; j++) {
       if ((z.committed[i] as number) < 2 || (z.committed[j] as number) < 2) continue;
@@ -86,7 +86,7 @@ export const totalOrder = always<ZabState>("TotalOrder", (z) => {
 /**
  * A server that delivers a txn of a primary has delivered, in order, all txns that this primary broadcast before it.
  */
-export const localPrimaryOrder = always<ZabState>("LocalPrimaryOrder", (z) => {
+const localPrimaryOrder = always<ZabState>("LocalPrimaryOrder", (z) => {
   const log = z.proposalMsgsLog;
   for (const next of log) {
     if (next.epoch > (z.currentEpoch[next.source] as number)) continue;
@@ -105,7 +105,7 @@ export const localPrimaryOrder = always<ZabState>("LocalPrimaryOrder", (z) => {
 });
 
 /** Txns of an earlier epoch are delivered before those of a later one. */
-export const globalPrimaryOrder = always<ZabState>("GlobalPrimaryOrder", (z) => {
+const globalPrimaryOrder = always<ZabState>("GlobalPrimaryOrder", (z) => {
   for (let i = 0; i < z.servers; i++) {
     for (let at = 1; at < (z.committed[i] as number); at++) {
       const before = txn(z, i, at - 1);
@@ -118,7 +118,7 @@ export const globalPrimaryOrder = always<ZabState>("GlobalPrimaryOrder", (z) => 
 });
 
 /** A serving primary has delivered every txn of earlier epochs that its serving followers have delivered. */
-export const primaryIntegrity = always<ZabState>("PrimaryIntegrity", (z) => {
+const primaryIntegrity = always<ZabState>("PrimaryIntegrity", (z) => {
   for (let i = 0; i < z.servers; i++) {
     if (z.state[i] !== LEADING || z.zabState[i] !== BROADCAST) continue;
     for (let j = 0; j < z.servers; j++) {

@@ -107,7 +107,7 @@ const LEADER = 0;
  * Executes the model from the state in `words`: an election, the followers that join, and all further steps until none
  * is left.
  */
-export function servingStartState(
+function servingStartState(
   words: Words,
   { serving }: ZabBounds,
   successors: (words: Words, emit: EmitSuccessor) => void,

@@ -5,7 +5,7 @@ import { formatZxid } from "../../../spec/vocabulary.ts";
 import { LocalMachine } from "../../checker/local-machine.ts";
 import type { GhostOutput } from "./server/outputs.ts";
 
-export const EMPTY_GHOST: GhostView = { committed: [], broadcast: [], established: [], alarms: [] };
+const EMPTY_GHOST: GhostView = { committed: [], broadcast: [], established: [], alarms: [] };
 
 export function ghostMachine(): LocalMachine<GhostView, GhostOutput, never> {
   return new LocalMachine({

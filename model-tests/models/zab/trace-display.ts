@@ -113,7 +113,7 @@ function channels(world: ZabWorld, at: ZabLayout, { words }: ZabState): ChannelP
   return pictures;
 }
 
-export function packetText(packet: Packet): string {
+function packetText(packet: Packet): string {
   switch (packet.type) {
     case "LEADERINFO":
     case "NEWLEADER":

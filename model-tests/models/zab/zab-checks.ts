@@ -27,23 +27,23 @@ export const ONE_CRASH: ZabBounds = {
 };
 
 /** Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns. */
-export const MC1_CRASH: ZabBounds = { ...ONE_CRASH, txns: 2 };
-export const MC1_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 0, breaks: 1 };
+const MC1_CRASH: ZabBounds = { ...ONE_CRASH, txns: 2 };
+const MC1_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 0, breaks: 1 };
 /** Txns that are no longer in memory are read from the log. */
-export const MC1_WINDOW: ZabBounds = { ...MC1_CRASH, committedLog: 1 };
+const MC1_WINDOW: ZabBounds = { ...MC1_CRASH, committedLog: 1 };
 /** Any server can be elected; discovery must notice that others have a more recent history. */
-export const MC1_ANYBODY: ZabBounds = { ...MC1_CRASH, oracle: "any" };
-export const MC1_TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
+const MC1_ANYBODY: ZabBounds = { ...MC1_CRASH, oracle: "any" };
+const MC1_TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
 export const MC1_SLICE: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
-export const MC1_EPOCHS: ZabBounds = { ...MC1_SLICE, epochs: 3 };
-export const MC1_ONE_TXN: ZabBounds = { ...ONE_CRASH, crashes: 2, breaks: 1, epochs: 3 };
+const MC1_EPOCHS: ZabBounds = { ...MC1_SLICE, epochs: 3 };
+const MC1_ONE_TXN: ZabBounds = { ...ONE_CRASH, crashes: 2, breaks: 1, epochs: 3 };
 export const MC1: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, breaks: 1, epochs: 3 };
 export const MC2: ZabBounds = { ...ONE_CRASH, txns: 3, epochs: 3 };
-export const MC3: ZabBounds = { ...ONE_CRASH, servers: 5 };
+const MC3: ZabBounds = { ...ONE_CRASH, servers: 5 };
 
 /** After any events, all servers can be synchronized again, given one more epoch. */
 export const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
-export const LIVE_BREAK: ZabBounds = { ...ONE_CRASH, crashes: 0, breaks: 1, epochs: 3 };
+const LIVE_BREAK: ZabBounds = { ...ONE_CRASH, crashes: 0, breaks: 1, epochs: 3 };
 export const LIVENESS: ZabProperties = { always: [], neverStep: [], sometimes: [], reachable: ZAB_LIVENESS };
 
 const TWO_EPOCHS_COMMIT = "two epochs commit";

@@ -9,7 +9,7 @@ import type { DataDirectory } from "./data-directory.ts";
 import { read } from "./disk-calls.ts";
 
 /** Complete txns after the damage, which a replay does not reach. */
-export interface Unreachable {
+interface Unreachable {
   readonly count: number;
   readonly first: Zxid;
   readonly last: Zxid;

@@ -17,7 +17,7 @@ export interface NodeChange {
 const MAX_SHOWN_BYTES = 40;
 
 /** Empty for txns that change no node, such as failed requests and new sessions. */
-export function changesOf({ body }: Txn): readonly NodeChange[] {
+function changesOf({ body }: Txn): readonly NodeChange[] {
   if (body.type !== OpCode.multi) return changeOf(body);
   const failed = body.txns.some((sub) => sub.type === OpCode.error);
   return failed ? [] : body.txns.flatMap((sub) => changeOf(sub));

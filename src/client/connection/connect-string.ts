@@ -3,7 +3,7 @@ import { validatePath } from "../../common/protocol/path.ts";
 import { BadArguments } from "../errors.ts";
 import type { ServerAddress } from "../io.ts";
 
-export const DEFAULT_PORT = 2181;
+const DEFAULT_PORT = 2181;
 
 export interface ConnectString {
   readonly servers: readonly ServerAddress[];

@@ -288,7 +288,7 @@ const KINDS: readonly WatchKind[] = ["data", "exist", "child", "persistent", "re
  * @param relativeZxid zxid of the last reply that this client has received; the server reports later changes at once
  * @returns the opcode of each frame
  */
-export function writeSetWatches(writer: JuteWriter, watches: WatchRegistry, relativeZxid: Zxid): readonly number[] {
+function writeSetWatches(writer: JuteWriter, watches: WatchRegistry, relativeZxid: Zxid): readonly number[] {
   const ops: number[] = [];
   for (const batch of batches(watches)) {
     // Servers before 3.6 support only the three one-shot kinds.

@@ -60,7 +60,7 @@ const PERMS = [
   ["a", Perms.ADMIN],
 ] as const;
 
-export function permsText(perms: number): string {
+function permsText(perms: number): string {
   return PERMS.map(([letter, bit]) => ((perms & bit) === 0 ? "" : letter)).join("");
 }
 

@@ -87,7 +87,7 @@ function keyOf(leaves: readonly AnyStateNode[]): string {
 }
 
 /** All combinations of leaves in which the node can be active. */
-export function leafSets(node: AnyStateNode): AnyStateNode[][] {
+function leafSets(node: AnyStateNode): AnyStateNode[][] {
   if (isLeaf(node)) return [[node]];
   const children = Object.values(node.states).filter((child) => child.type !== "history");
   if (node.type !== "parallel") return children.flatMap(leafSets);

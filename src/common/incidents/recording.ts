@@ -5,7 +5,7 @@ import type { Cause, Life } from "./lives.ts";
 import { type Note, noteSentence } from "./notes.ts";
 import { sentenceOf } from "./sentences.ts";
 
-export interface RecordedIncident {
+interface RecordedIncident {
   readonly text: string;
   /** Ms since 1970, as all times here. */
   readonly fromMs: number;
@@ -13,7 +13,7 @@ export interface RecordedIncident {
   readonly toMs: number | null;
 }
 
-export interface RecordedLife {
+interface RecordedLife {
   readonly server: number;
   readonly beganMs: number;
   /** When the process ended; null if it was still running, or the traces do not tell. */

@@ -61,7 +61,7 @@ export type Input =
   | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId }
   | { readonly type: "STOP" };
 
-export type SocketEffect =
+type SocketEffect =
   | {
       readonly type: "socket.connect";
       readonly socket: SocketId;

@@ -115,7 +115,7 @@ export function sessionOfEntry(entry: Buffer): SessionId {
   return entry.readBigInt64BE() as SessionId;
 }
 
-export const TXN_DIGEST_BYTES = 12;
+const TXN_DIGEST_BYTES = 12;
 /** Digest version written since 3.6. */
 export const DIGEST_VERSION = 2;
 
@@ -143,7 +143,7 @@ export function takeDataFrom(entry: Buffer, txn: Txn): void {
   body.data = entry.subarray(from, from + data.length);
 }
 
-export function writeTxnDigest(writer: JuteWriter, digest: TxnDigest): void {
+function writeTxnDigest(writer: JuteWriter, digest: TxnDigest): void {
   writer.int(digest.version);
   writer.int(digest.hi);
   writer.int(digest.lo);

@@ -111,7 +111,7 @@ const MOVED = /^(server\.|group|weight|dynamicConfigFile|peerType)/;
  * Returns zoo.cfg without the lines that are in the dynamic file. `clientAddress`: whether the dynamic file also
  * contains the client address.
  */
-export function withDynamicFile(text: string, dynamicFile: string, clientAddress: boolean): string {
+function withDynamicFile(text: string, dynamicFile: string, clientAddress: boolean): string {
   const kept: string[] = [];
   const lines = text.replace(/\n$/, "").split("\n");
   for (let at = 0; at < lines.length; at++) {

@@ -39,7 +39,7 @@ const RESOLUTION_MS = 20;
 const NANOS = 1e9;
 
 /** Starts measuring; each call of the returned function covers the time since the previous one. */
-export function processMetrics(): () => Metric[] {
+function processMetrics(): () => Metric[] {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
   let lastUtilization = performance.eventLoopUtilization();

@@ -10,7 +10,7 @@ import type { ServerConfig } from "../../server/config/config.ts";
 import { foreignPage, isLoopback, missingTls, nameIn, type Site } from "./callers.ts";
 import type { Upgrade } from "./http-service.ts";
 
-export const CLIENT_PATH = "/client";
+const CLIENT_PATH = "/client";
 export const INSPECTION_PATH = "/inspection";
 
 /** Larger requests are sent in several messages. */

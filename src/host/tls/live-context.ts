@@ -146,7 +146,7 @@ function versionRange(enabled: readonly string[]): SecureContextOptions {
 
 // Converts names of cipher suites as used in Java (JSSE, IANA) to OpenSSL's names.
 
-export function isForTls13(name: string): boolean {
+function isForTls13(name: string): boolean {
   return /^TLS_(AES|CHACHA20)_/.test(name);
 }
 

@@ -9,7 +9,7 @@ export interface Health {
   readonly ready: Verdict;
 }
 
-export interface Verdict {
+interface Verdict {
   readonly ok: boolean;
   /** Explanation for readers of the probe's answer. */
   readonly why: string;

@@ -22,7 +22,7 @@ export function javaDate(wallMs: number): string {
 }
 
 /** A long in hex; negative numbers as 64-bit two's complement. */
-export function hexLong(value: number): string {
+function hexLong(value: number): string {
   return `0x${value < 0 ? BigInt.asUintN(64, BigInt(value)).toString(16) : value.toString(16)}`;
 }
 

@@ -31,7 +31,7 @@ export interface SummaryMetric extends Named {
   readonly quantiles: readonly number[];
 }
 
-export interface HistogramMetric extends Named {
+interface HistogramMetric extends Named {
   readonly type: "histogram";
   /** One element more than `boundsSeconds`: the last one counts all larger values. */
   readonly boundsSeconds: readonly number[];
@@ -41,7 +41,7 @@ export interface HistogramMetric extends Named {
 
 export type Metric = NumberMetric | SummaryMetric | HistogramMetric;
 
-export type Series = Pick<Observed<Distribution>, "count" | "sum" | "min" | "max" | "average" | "quantile">;
+type Series = Pick<Observed<Distribution>, "count" | "sum" | "min" | "max" | "average" | "quantile">;
 
 const MEDIAN = [0.5];
 const QUANTILES = [0.5, 0.9, 0.99];

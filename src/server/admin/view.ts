@@ -115,7 +115,7 @@ export interface OperatedServer {
 }
 
 /** State of a chart. */
-export interface ChartView {
+interface ChartView {
   /** `following.synchronization.awaitingPlan`; "" before the start. */
   readonly state: string;
   /** The chart's description of this state. */
@@ -139,7 +139,7 @@ export interface ConnectionView {
 }
 
 /** zoetrope.clientMemory, in bytes. */
-export interface ClientMemoryView {
+interface ClientMemoryView {
   /** zoetrope.clientMemory. */
   readonly limitBytes: number;
   /** Of all clients together, and of the one that has most. */

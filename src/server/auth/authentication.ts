@@ -131,10 +131,10 @@ export class Authentication {
 
 // Scheme "digest": a user name and the hash of name and password (DigestAuthenticationProvider).
 
-export type DigestConfig = Pick<AuthSettings, "digestLogins" | "digestAlgorithm" | "superDigest">;
+type DigestConfig = Pick<AuthSettings, "digestLogins" | "digestAlgorithm" | "superDigest">;
 
 /** null: digest logins are disabled. */
-export function digestIdentities(
+function digestIdentities(
   credentials: Buffer,
   { digestLogins, digestAlgorithm, superDigest }: DigestConfig,
   cryptography: Cryptography,
@@ -146,7 +146,7 @@ export function digestIdentities(
 }
 
 /** `user:password` → `user:base64(hash(user:password))`. The user name ends at the first colon. */
-export function digestId(credentials: Buffer, algorithm: HashAlgorithm, { hash }: Cryptography): string {
+function digestId(credentials: Buffer, algorithm: HashAlgorithm, { hash }: Cryptography): string {
   const user = credentials.toString("utf8").split(":", 1)[0]!;
   return `${user}:${hash(algorithm, credentials).toString("base64")}`;
 }

@@ -17,7 +17,7 @@ const MAX_FILE_BYTES = 16_384;
 export type EpochRead = (failure: StorageFailure | null, epoch: Epoch | null, note: string | null) => void;
 
 /** The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid content. */
-export function parseEpoch(bytes: Buffer): Epoch | null {
+function parseEpoch(bytes: Buffer): Epoch | null {
   const text = bytes.toString("latin1").split(/\r?\n/, 1)[0] ?? "";
   if (text === String(NO_EPOCH)) return NO_EPOCH;
   if (!/^\d{1,10}$/.test(text)) return null;

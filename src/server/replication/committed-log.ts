@@ -14,7 +14,7 @@ export interface CommittedTxn {
 }
 
 /** The value of ZKDatabase.DEFAULT_COMMIT_LOG_COUNT. */
-export const COMMIT_LOG_COUNT = 500;
+const COMMIT_LOG_COUNT = 500;
 
 /** Five hundred large txns would be half a gigabyte. A learner that is further behind gets them from the log's files. */
 const MOST_BYTES = 64 * 2 ** 20;

@@ -351,7 +351,7 @@ export interface Roles {
 }
 
 /** A state names the handlers of a role only while that role exists. */
-export function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
+function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
   return {
     "standalone.appended": (upTo) => roles.standalone!.broadcast.commitUpTo(upTo),
     "leader.appended": (upTo) => roles.leader!.broadcast!.appended(upTo),

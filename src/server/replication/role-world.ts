@@ -77,7 +77,7 @@ export const FIXED_MEMBERSHIP: RoleMembership = {
   refusalToJoin: null,
 };
 
-export interface RoleLimits {
+interface RoleLimits {
   readonly tickTimeMs: number;
   /** Time limits before a learner is synchronized, and afterwards. */
   readonly initLimitMs: number;

@@ -12,7 +12,7 @@ const MIN_INT64 = -0x8000000000000000n;
 const MARK = 0x5n << 52n;
 const MARK_BITS = 0xfn << 52n;
 
-export function hasSecretPassword(id: bigint): boolean {
+function hasSecretPassword(id: bigint): boolean {
   return (id & MARK_BITS) === MARK;
 }
 

@@ -25,7 +25,7 @@ import {
 } from "./store/znode-records.ts";
 import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 
-export { TreeLoadError, TreeLoader } from "./tree-loader.ts";
+export { TreeLoader } from "./tree-loader.ts";
 
 const SLICE_BYTES = 1024 * 1024;
 const FIRST_ALLOCATION = 64 * 1024;

@@ -56,7 +56,7 @@ function testTxn(zxid: number, body: TxnBody): TestTxn {
   return { zxid: zxid as Zxid, entry: entryOf(txn), txn };
 }
 
-export function entryOf(txn: Txn): Buffer {
+function entryOf(txn: Txn): Buffer {
   const writer = new JuteWriter();
   encodeTxn(writer, txn);
   return writer.take();

@@ -23,7 +23,7 @@ export const deleteBody = (path: string) => ({ type: OpCode.delete, path }) sati
 export const setDataBody = (path: string, data: string | null, version: number) =>
   ({ type: OpCode.setData, path, data: data === null ? null : Buffer.from(data), version }) satisfies TxnBody;
 
-export const setAclBody = (path: string, acl: readonly Acl[], version: number) =>
+const setAclBody = (path: string, acl: readonly Acl[], version: number) =>
   ({ type: OpCode.setACL, path, acl, version }) satisfies TxnBody;
 
 export class Txns {

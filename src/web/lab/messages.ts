@@ -4,11 +4,10 @@ import { notificationText, PEER_STATES } from "../../common/protocol/quorum/noti
 import { isHeartbeat, packetName } from "../../common/protocol/quorum/quorum-packet.ts";
 import type { Transmission } from "../../testing/host/network.ts";
 
-export const CLIENT_PORT = 2181;
-export const QUORUM_PORT = 2888;
-export const ELECTION_PORT = 3888;
+const QUORUM_PORT = 2888;
+const ELECTION_PORT = 3888;
 
-export type Protocol = "client" | "zab" | "election";
+type Protocol = "client" | "zab" | "election";
 
 export interface Message {
   readonly from: string;

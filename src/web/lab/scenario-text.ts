@@ -18,7 +18,7 @@ export const FIRST_SCENARIO: Scenario = { seed: 1, servers: 5, actions: [] };
 const MOST_SERVERS = 7;
 
 /** `5 servers, seed 1; 1520.25 kill 3; 1600 cut 1-2; 2000 type create /a b` */
-export function scenarioText({ seed, servers, actions }: Scenario): string {
+function scenarioText({ seed, servers, actions }: Scenario): string {
   const told = actions.map(({ atMs, action }) => `${atMs} ${actionText(action)}`);
   return [`${servers} servers, seed ${seed}`, ...told].join("\n");
 }
@@ -38,7 +38,7 @@ export function parseScenario(text: string): Scenario | null {
   return { seed: Number(seed), servers: Number(servers), actions };
 }
 
-export function actionText(action: Action): string {
+function actionText(action: Action): string {
   switch (action.do) {
     case "cut":
     case "join":

@@ -2,7 +2,7 @@
 import { serverStatus } from "./server-status.ts";
 import type { Action, LabWorld } from "./world.ts";
 
-export interface SceneStep {
+interface SceneStep {
   readonly say: string;
   /** Actions at the start of the step. */
   readonly act?: (world: LabWorld) => readonly Action[];

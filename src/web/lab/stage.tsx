@@ -145,7 +145,7 @@ export interface Point {
   readonly y: number;
 }
 
-export interface CableProps {
+interface CableProps {
   readonly between: readonly [number, number];
   readonly from: Point;
   readonly to: Point;
@@ -153,7 +153,7 @@ export interface CableProps {
   toggle(between: readonly [number, number], isCut: boolean): void;
 }
 
-export function Cable({ between, from, to, isCut, toggle }: CableProps) {
+function Cable({ between, from, to, isCut, toggle }: CableProps) {
   const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
   const name = `Cable between servers ${between[0]} and ${between[1]}: ${isCut ? "cut, plug it in" : "pull it"}`;
   const switchOver = (): void => toggle(between, !isCut);

@@ -13,7 +13,7 @@ export interface Pair {
   readonly search?: boolean;
 }
 
-export type PropertyId = Property extends infer P ? (P extends `${infer Id} ${string}` ? Id : never) : never;
+type PropertyId = Property extends infer P ? (P extends `${infer Id} ${string}` ? Id : never) : never;
 
 /** Writes that succeed after `create /a 0` by client 1, with reads that show their effect. */
 export const WRITES: Readonly<Record<string, string>> = {

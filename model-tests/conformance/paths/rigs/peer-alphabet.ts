@@ -1,15 +1,7 @@
 /** Data for the peer chart's events that can occur on a real server in its state, both valid and invalid. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
-import {
-  counterOf,
-  type Epoch,
-  epochOf,
-  makeZxid,
-  NO_ZXID,
-  type ServerId,
-  type Zxid,
-} from "../../../../spec/vocabulary.ts";
+import { counterOf, epochOf, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type DiskContent, lastZxidOf } from "./peer-disks.ts";
 
@@ -145,7 +137,3 @@ const truncationOf = ({ lastZxid }: PeerContext): Zxid => (lastZxid - 1) as Zxid
 
 /** For a leader whose history cannot be reached from this server's log. */
 const snapshotOf = ({ lastZxid }: PeerContext): Zxid => Math.max(lastZxid, makeZxid(1, 9)) as Zxid;
-
-export function epochIn(event: EventObject): Epoch {
-  return (event as unknown as { epoch: Epoch }).epoch;
-}

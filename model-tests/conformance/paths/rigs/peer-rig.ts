@@ -12,7 +12,7 @@ import {
   writeInitialMessage,
   writeNotification,
 } from "../../../../src/common/protocol/quorum/notification.ts";
-import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { IsolatedServer, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
@@ -30,7 +30,7 @@ const DISK_ANSWERS = [
   "SNAPSHOT_TAKEN",
   "LOG_APPENDED",
 ] as const;
-export const TICK_MS = 2000;
+const TICK_MS = 2000;
 const INIT_LIMIT = 5;
 
 export class PeerRig extends RecordingRig {
@@ -443,4 +443,3 @@ function configOf({ self, standalone, voters, observers }: PeerVariant): string[
 }
 
 export const INIT_LIMIT_MS = INIT_LIMIT * TICK_MS;
-export { PacketType };

@@ -8,7 +8,7 @@ import type { DownPacket, UpPacket } from "./values.ts";
 export type Slot = 0 | 1;
 export const SLOTS: readonly Slot[] = [0, 1];
 
-export type LinkOutput =
+type LinkOutput =
   | { readonly type: "connect"; readonly leader: ServerId }
   | { readonly type: "up"; readonly leader: ServerId; readonly packet: UpPacket }
   | { readonly type: "down"; readonly learner: ServerId; readonly slot: Slot; readonly packet: DownPacket }

@@ -6,7 +6,7 @@ import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { JuteReader } from "./jute-reader.ts";
 import type { JuteWriter } from "./jute-writer.ts";
 
-export type FieldKind =
+type FieldKind =
   | "int"
   | "bool"
   | "long"

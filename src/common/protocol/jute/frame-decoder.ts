@@ -2,7 +2,7 @@ import { ChunkQueue } from "./chunk-queue.ts";
 import { JuteError } from "./jute-reader.ts";
 
 /** Default of `jute.maxbuffer`: the largest frame that a server accepts, in bytes. */
-export const DEFAULT_MAX_FRAME = 0xfffff;
+const DEFAULT_MAX_FRAME = 0xfffff;
 
 const NOTHING = Buffer.alloc(0);
 

@@ -13,7 +13,7 @@ export const NO_LEADER = -1 as ServerId;
 
 const MIN_LONG = -(2n ** 63n);
 
-export const InitialMessageVersion = { one: -65536, two: -65535 } as const;
+const InitialMessageVersion = { one: -65536, two: -65535 } as const;
 /** QuorumCnxManager.maxBuffer, and PACKETMAXSIZE. */
 const MAX_ADDRESS_BYTES = 2048;
 const MAX_FRAME = 524288;

@@ -78,7 +78,7 @@ export const DEFAULTS: Settings = {
 };
 
 /** The keys as in ZooKeeper's administrator's guide. */
-export const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
+const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ...AUTH_KEYS,
   ...TLS_KEYS,
   ...BUDGET_KEYS,

@@ -3,7 +3,7 @@ import type { MutableSettings, Settings } from "../settings.ts";
 import type { ValueKind } from "./value-kinds.ts";
 
 /** Result for a value: accepted, wrong (the start stops), or replaced by the value that the text describes. */
-export type Outcome = "taken" | "wrong" | { readonly replacedBy: string };
+type Outcome = "taken" | "wrong" | { readonly replacedBy: string };
 
 export interface KeyRule {
   readonly field: keyof Settings;

@@ -5,7 +5,7 @@
 import { parsePort, wildcardAsNull } from "../ensemble/server-address.ts";
 
 /** The value used instead of a wrong one, and its description for the warning. */
-export interface Substitute<T> {
+interface Substitute<T> {
   readonly value: T;
   readonly called: string;
 }

@@ -11,7 +11,7 @@ export const RECORD_HEAD_BYTES = 12;
 /** Bytes that a record adds to its entry. */
 export const RECORD_OVERHEAD_BYTES = RECORD_HEAD_BYTES + 1;
 /** Size of a TxnHeader; every entry has at least one. */
-export const MIN_ENTRY_BYTES = 32;
+const MIN_ENTRY_BYTES = 32;
 
 const MAGIC = 0x5a4b4c47;
 const VERSION = 2;

@@ -274,9 +274,9 @@ const WINDOW_BYTES = 2 ** 20;
  * `tail`: the bytes from `offset` to the last one that is not zero; null if there are more than one torn write can
  * leave.
  */
-export type TailRead = (failure: StorageFailure | null, tail: Buffer | null) => void;
+type TailRead = (failure: StorageFailure | null, tail: Buffer | null) => void;
 
-export function readTail(disk: DiskClient, file: LogFile, offset: number, done: TailRead): void {
+function readTail(disk: DiskClient, file: LogFile, offset: number, done: TailRead): void {
   let end = offset;
   let longestTear = LONGEST_GROUP_BYTES;
   const look = (from: number): void => {

@@ -6,7 +6,7 @@
 import { snappyUncompressor } from "hysnappy";
 import { OperatingError } from "../../../common/errors.ts";
 
-export class SnappyError extends OperatingError<"BAD_SNAPPY"> {}
+class SnappyError extends OperatingError<"BAD_SNAPPY"> {}
 
 export const SNAPPY_MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const STREAM_HEADER_BYTES = 16;

@@ -22,7 +22,7 @@ const CHUNK_BYTES = 2 ** 19;
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
 /** A file that cannot be used as a snapshot. */
-export class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
+class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
   constructor(reason: string, options?: ErrorOptions) {
     super({ code: "BAD_SNAPSHOT", reason }, options);
   }

@@ -16,7 +16,7 @@ import {
 import { bracketed } from "../../config/ensemble/server-address.ts";
 
 /** Address of a server's election port. */
-export interface ElectionAddress {
+interface ElectionAddress {
   readonly host: string;
   readonly electionPort: number;
   /** Further addresses, tried in this order if it cannot be reached there. */

@@ -420,7 +420,7 @@ function selectionOf(type: number): WatchSelection | null {
  * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its length. The list, which
  * may have megabytes, is not copied, so clients that ask for the same list share its memory.
  */
-export function endWithLongList(
+function endWithLongList(
   connection: ClientConnection,
   start: number,
   tree: DataTree,

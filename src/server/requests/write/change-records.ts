@@ -376,7 +376,7 @@ export class ChangeRecords {
 }
 
 /** Change of a quota's usage by prepared txns. */
-export interface Usage {
+interface Usage {
   bytes: number;
   count: number;
 }
@@ -393,7 +393,7 @@ const NOTHING: Readonly<Usage> = { bytes: 0, count: 0 };
  * The future usage of quotas: prepared writes that are not applied yet count too, so that concurrent writes cannot
  * exceed a hard limit.
  */
-export class PendingUsage {
+class PendingUsage {
   /** In zxid order. */
   readonly changes: Change[] = [];
   readonly #sums = new Map<number, Usage>();

@@ -329,12 +329,7 @@ const LENGTH_BYTES = 4;
  * Returns all paths if they fit into `maxBytes`; otherwise one child of each parent, then others while there is room.
  * `pending`: nodes that are not in the tree yet.
  */
-export function closingPaths(
-  tree: DataTree,
-  nodes: OwnedNodes,
-  pending: readonly string[],
-  maxBytes: number,
-): string[] {
+function closingPaths(tree: DataTree, nodes: OwnedNodes, pending: readonly string[], maxBytes: number): string[] {
   const paths: string[] = [];
   let left = maxBytes;
   const fits = (pathBytes: number): boolean => {

@@ -11,7 +11,7 @@ const MOST_PAIRS = 32;
 /** Encoded size of an entry without its two texts. */
 const PERMS_AND_LENGTHS_BYTES = 12;
 
-export { OPEN_ACL, OPEN_ACL_KEY } from "./acl-cache.ts";
+export { OPEN_ACL } from "./acl-cache.ts";
 
 /**
  * `perms`: bits of Perms, of which one must be granted. An empty list allows everything, and so does an id of scheme

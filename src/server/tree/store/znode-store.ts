@@ -449,7 +449,7 @@ const CHILD_BYTES = 24;
 const SHORT_NAME_BYTES = 64;
 
 /** What is known about lists of children without building them. */
-export class ChildLists {
+class ChildLists {
   /** The node whose children were listed last, until they change. */
   listed: Znode = NO_NODE;
   /** Total length of the long names among a node's children, if there are any. */
