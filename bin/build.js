@@ -90,10 +90,32 @@ function removeStaleOutput() {
   }
 }
 
+/**
+ * V8 reads an imported name from memory at each use, but compiles a module's own constants into its machine code. So
+ * each import of the server's modules is copied into a constant, on the same line. This makes requests 5 to 12 % cheaper
+ * (decision 4). It changes no behaviour, because there are no import cycles and no module exports a variable.
+ */
+function bindImports() {
+  const IMPORT = /^import \{ (.+?),? \} from ("\..+");$/gm;
+  const bound = (_, list, from) => {
+    const names = list.split(", ").map((name) => name.split(" as "));
+    const imports = names.map(([name, local = name]) => `${name} as ${local}$`);
+    const constants = names.map(([name, local = name]) => `${local} = ${local}$`);
+    return `import { ${imports.join(", ")} } from ${from}; const ${constants.join(", ")};`;
+  };
+  for (const folder of ["src/common", "src/server"].map((name) => join(BUILD, name))) {
+    for (const file of readdirSync(folder, { recursive: true }).filter((name) => name.endsWith(".js"))) {
+      const code = readFileSync(join(folder, file), "utf8");
+      if (code.search(IMPORT) >= 0) writeFileSync(join(folder, file), code.replace(IMPORT, bound));
+    }
+  }
+}
+
 function compile() {
   const changedMs = sourcesChangedMs();
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
   removeStaleOutput();
+  bindImports();
   run(PAGES);
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);

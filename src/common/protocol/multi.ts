@@ -2,7 +2,7 @@
  * Bodies of multi and multiRead requests and responses (MultiOperationRecord, MultiResponse): {MultiHeader, record}
  * repeated, ended by the header (-1, true, -1).
  */
-import { type Field, tag } from "./jute/fields.ts";
+import { type Field, tag, ustring } from "./jute/fields.ts";
 import { JuteError, type JuteReader } from "./jute/jute-reader.ts";
 import type { JuteWriter } from "./jute/jute-writer.ts";
 import { type RecordOf, record } from "./jute/record.ts";
@@ -29,8 +29,21 @@ const ops = [
   record({ type: tag(OpCode.createContainer), ...CreateRequest.fields }),
   record({ type: tag(OpCode.createTTL), ...CreateTTLRequest.fields }),
   record({ type: tag(OpCode.delete), ...DeleteRequest.fields }),
-  record({ type: tag(OpCode.setData), ...SetDataRequest.fields }),
-  record({ type: tag(OpCode.check), ...CheckVersionRequest.fields }),
+  record(
+    { type: tag(OpCode.setData), ...SetDataRequest.fields },
+    {
+      read: (reader) => ({
+        type: OpCode.setData,
+        path: ustring.read(reader),
+        data: reader.buffer(),
+        version: reader.int(),
+      }),
+    },
+  ),
+  record(
+    { type: tag(OpCode.check), ...CheckVersionRequest.fields },
+    { read: (reader) => ({ type: OpCode.check, path: ustring.read(reader), version: reader.int() }) },
+  ),
   record({ type: tag(OpCode.getData), ...GetDataRequest.fields }),
   record({ type: tag(OpCode.getChildren), ...GetChildrenRequest.fields }),
 ] as const;

@@ -126,7 +126,10 @@ export const CreateResponse = record({ path: ustring });
 /** Response to create2, createContainer and createTTL. */
 export const Create2Response = record({ path: ustring, stat: Stat });
 export const DeleteRequest = record({ path: ustring, version: int });
-export const SetDataRequest = record({ path: ustring, data: buffer, version: int });
+export const SetDataRequest = record(
+  { path: ustring, data: buffer, version: int },
+  { read: (reader) => ({ path: ustring.read(reader), data: reader.buffer(), version: reader.int() }) },
+);
 export const SetDataResponse = record({ stat: Stat });
 /** `version` is compared with aversion. */
 export const SetACLRequest = record({ path: ustring, acl: aclList, version: int });

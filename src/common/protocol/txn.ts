@@ -33,7 +33,16 @@ const CreateContainerTxn = record({ type: tag(OpCode.createContainer), ...create
 const CreateTTLTxn = record({ type: tag(OpCode.createTTL), ...createFields, parentCVersion: int, ttl: long });
 const DeleteTxn = record({ type: tag(OpCode.delete), path: ustring });
 const DeleteContainerTxn = record({ type: tag(OpCode.deleteContainer), path: ustring });
-const SetDataTxn = record({ type: tag(OpCode.setData), ...versioned });
+const SetDataTxn = record(
+  { type: tag(OpCode.setData), ...versioned },
+  {
+    write(writer, { path, data, version }) {
+      writer.ustring(path);
+      writer.buffer(data);
+      writer.int(version);
+    },
+  },
+);
 const ReconfigTxn = record({ type: tag(OpCode.reconfig), ...versioned });
 const SetACLTxn = record({ type: tag(OpCode.setACL), path: ustring, acl: aclList, version: int });
 /**

@@ -12,8 +12,14 @@ export interface RecordType<S extends Shape> extends Field<RecordValue<S>> {
 /** The value type of a record: `RecordOf<typeof GetDataRequest>`. */
 export type RecordOf<R> = ValueOf<R>;
 
-/** Declares a record by its fields, in wire order. */
-export function record<S extends Shape>(fields: S): RecordType<S> {
+/**
+ * Declares a record by its fields, in wire order. `unrolled` replaces the loop over the fields for the most frequent
+ * records, because V8 cannot inline anything in a loop that all records share.
+ */
+export function record<S extends Shape>(
+  fields: S,
+  unrolled: Partial<Pick<Field<RecordValue<S>>, "read" | "write">> = {},
+): RecordType<S> {
   const names = Object.keys(fields);
   const types = Object.values(fields);
   return {
@@ -27,5 +33,6 @@ export function record<S extends Shape>(fields: S): RecordType<S> {
     write(writer, value) {
       for (let i = 0; i < names.length; i++) types[i]!.write(writer, value[names[i]!]);
     },
+    ...unrolled,
   };
 }
