@@ -9,14 +9,6 @@ function encoded(...texts: readonly string[]): Buffer {
   return writer.take();
 }
 
-test("all requests of a client share one list of ids", () => {
-  const memo = new IdListMemo();
-  const bytes = Buffer.concat([encoded("ip", "127.0.0.1"), encoded("ip", "127.0.0.1")]);
-  const first = memo.find(bytes, 0, bytes.length);
-  expect(first).toEqual({ list: [{ scheme: "ip", id: "127.0.0.1" }], bytes: bytes.length / 2 });
-  expect(memo.find(bytes, bytes.length / 2, bytes.length)).toBe(first);
-});
-
 test("different lists are distinguished, and lists remain valid when the memory is reused", () => {
   const memo = new IdListMemo();
   const bytes = encoded("ip", "127.0.0.1");
@@ -43,6 +35,8 @@ test("the last list of thousands of ids is decoded once", () => {
   const first = memo.find(a, 0, a.length);
   expect(first?.list).toHaveLength(5000);
   expect(first?.bytes).toBe(a.length);
+  const short = encoded("ip", "127.0.0.1");
+  expect(memo.find(short, 0, short.length)).toEqual({ list: [{ scheme: "ip", id: "127.0.0.1" }], bytes: short.length });
   expect(memo.find(Buffer.concat([encoded(), a]), 4, 4 + a.length)).toBe(first);
   expect(memo.find(b, 0, b.length)?.list?.[4999]).toEqual({ scheme: "digest", id: "b4999" });
   expect(memo.find(a, 0, a.length)).toEqual(first);

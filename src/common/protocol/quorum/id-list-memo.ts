@@ -1,8 +1,8 @@
 import type { Id } from "../../../../spec/vocabulary.ts";
 
-const PLACES = 64;
-/** Longer lists are rare. Only the last one is cached. */
-const MAX_BYTES = 256;
+/** Longer schemes and ids are rare, and are left to the decoder, which checks their limits. */
+const MAX_TEXT_BYTES = 256;
+const SHORT_LIST_BYTES = 256;
 
 /** Ids as they are encoded in a packet; `bytes` is the encoded size including the count. */
 export interface IdList {
@@ -14,17 +14,15 @@ export interface IdList {
 export const NO_IDS: IdList = { list: null, bytes: 4 };
 
 /**
- * Cache of decoded id lists. The same few clients send most requests: comparing bytes is cheaper than creating objects,
- * and all requests of a client share one list.
+ * Decodes id lists, and keeps the last long one. A client with thousands of identities sends them with each of its
+ * writes, and all of these then share one list.
  */
 export class IdListMemo {
-  readonly #known: (IdList | undefined)[] = new Array(PLACES).fill(undefined);
-  readonly #bytes: (Buffer | undefined)[] = new Array(PLACES).fill(undefined);
-  #long: { readonly bytes: Buffer; readonly found: IdList } | null = null;
+  #last: { readonly bytes: Buffer; readonly found: IdList } | null = null;
 
   /**
    * The list whose count is at `at`; undefined if it is incomplete before `end`, null or invalid, or if one of its texts
-   * is too long for the cache.
+   * is too long.
    */
   find(bytes: Buffer, at: number, end: number): IdList | undefined {
     const count = intAt(bytes, at);
@@ -33,24 +31,13 @@ export class IdListMemo {
     for (let texts = count * 2; texts > 0; texts--) {
       if (end - to < 4) return undefined;
       const length = intAt(bytes, to);
-      if (length < 0 || length > MAX_BYTES || length > end - to - 4) return undefined;
+      if (length < 0 || length > MAX_TEXT_BYTES || length > end - to - 4) return undefined;
       to += 4 + length;
     }
-    if (to - at > MAX_BYTES) return this.#findLong(bytes, at, to, count);
-    const place = ((to - at) * 31 + (bytes[to - 1] as number)) & (PLACES - 1);
-    const known = this.#known[place];
-    if (known?.bytes === to - at && isAt(this.#bytes[place] as Buffer, bytes, at)) return known;
+    if (to - at <= SHORT_LIST_BYTES) return { list: read(bytes, at + 4, count), bytes: to - at };
+    if (this.#last?.bytes.compare(bytes, at, to) === 0) return this.#last.found;
     const found = { list: read(bytes, at + 4, count), bytes: to - at };
-    this.#known[place] = found;
-    this.#bytes[place] = Buffer.from(bytes.subarray(at, to));
-    return found;
-  }
-
-  /** A client with thousands of identities sends them with each of its writes. */
-  #findLong(bytes: Buffer, at: number, to: number, count: number): IdList {
-    if (this.#long?.bytes.compare(bytes, at, to) === 0) return this.#long.found;
-    const found = { list: read(bytes, at + 4, count), bytes: to - at };
-    this.#long = { bytes: Buffer.from(bytes.subarray(at, to)), found };
+    this.#last = { bytes: Buffer.from(bytes.subarray(at, to)), found };
     return found;
   }
 }
@@ -75,9 +62,4 @@ function read(bytes: Buffer, from: number, count: number): Id[] {
   };
   for (let i = 0; i < count; i++) ids.push({ scheme: text(), id: text() });
   return ids;
-}
-
-function isAt(known: Buffer, bytes: Buffer, start: number): boolean {
-  for (let i = 0; i < known.length; i++) if (known[i] !== bytes[start + i]) return false;
-  return true;
 }
