@@ -3,7 +3,13 @@
  * code 2, and numbers are parsed in one way.
  */
 
-import { Command, CommanderError, InvalidArgumentError, type OptionValues } from "@commander-js/extra-typings";
+import {
+  Command,
+  CommanderError,
+  InvalidArgumentError,
+  type Option,
+  type OptionValues,
+} from "@commander-js/extra-typings";
 import { FileFormatError } from "../common/errors.ts";
 
 /** Wrong usage that the declaration of the options cannot express; the message is a full sentence. */
@@ -41,6 +47,7 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
 ): Runnable {
   return async (args) => {
     try {
+      refuseOptionAsValue(command.options, args);
       command.parse(args, { from: "user" });
       return await main(...command.processedArgs, command.opts());
     } catch (error) {
@@ -51,6 +58,19 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
       return EXIT_CODE_OF_MISUSE;
     }
   };
+}
+
+/**
+ * commander takes whatever follows an option as its value. With an empty variable, `--auth $SECRET --dry-run` would then
+ * not be a dry run. A value that begins with a dash can be given as `--name=-value`.
+ */
+function refuseOptionAsValue(options: readonly Option[], args: readonly string[]): void {
+  for (const [at, arg] of args.entries()) {
+    if (arg === "--") return;
+    const option = options.find(({ long, short, required }) => required && (arg === long || arg === short));
+    if (option !== undefined && /^-\D/.test(args[at + 1] ?? ""))
+      throw new UsageError(`Option '${option.flags}' argument missing.\nSee --help.`);
+  }
 }
 
 /**
