@@ -61,6 +61,23 @@ test("a wrong option is answered with a sentence that names it", async () => {
   }
 });
 
+test("an option without its value does not take the next option as one", async () => {
+  const restore = ["bin/zoetrope", "restore", "no-such-backup", "--into", "127.0.0.1:1", "--replace"];
+  expect(await run([...restore, "--auth", "--dry-run"])).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/^Option '--auth .*' argument missing/),
+  });
+  expect((await run([...restore, "--auth=-x:y"])).errors).toContain("no-such-backup does not exist");
+});
+
+test("a replay file that is missing is wrong usage, not a violation", async () => {
+  expect(await run(["build/scripts/tool/main.js", "replay", "no-such.json"])).toEqual({
+    code: 2,
+    output: "",
+    errors: "There is no file no-such.json.\n",
+  });
+});
+
 test("`zoetrope server` loads neither effect nor the other commands", async () => {
   const options = { cwd: inCheckout("."), env: { NODE_DEBUG: "esm" } };
   const { stderr } = await execa(process.execPath, ["bin/zoetrope", "server", "--help"], options);

@@ -1,5 +1,6 @@
 /** `npm run tool -- replay`: executes a counterexample step by step on real servers. */
 
+import { existsSync } from "node:fs";
 import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
 import { readJsonFile } from "../../../src/cli/json-files.ts";
 import { ReplayFile } from "../../checker/replay-file.schema.ts";
@@ -18,6 +19,8 @@ const command = commandLine(
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 async function main(files: readonly string[]): Promise<number> {
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) throw new UsageError(`There is no file ${missing}.`);
   let found = false;
   for (const file of files) {
     const replayed = await replayFile(readJsonFile(ReplayFile, file));
