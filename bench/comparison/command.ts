@@ -20,8 +20,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const { against, minutes, dataDir, serverBuild, plantedSlowdown } = options;
   const before = buildRevision(against ?? readJsonFile(Baseline, BASELINE).revision, say);
   const date = new Date().toISOString();
-  // A build that is started without the launcher consists of many files; the other revision is then started in the same
-  // way.
+  // The launcher of older revisions starts a bundle. If one side runs without its launcher, the other must do so too.
   const isDirect = serverBuild !== null || plantedSlowdown > 0;
   const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
   const ours = zoetrope(CHECKOUT, {

@@ -76,8 +76,6 @@ class Ensemble {
   }
 
   #startMember(plan: MemberPlan): RunningMember {
-    // Servers are started through the launcher, which sets memory limits; this process's own limits do not apply to
-    // them.
     const launcher = process.argv[1] as string;
     const child = execa(process.execPath, [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")], {
       // Through the IPC channel, a server notices when this process ends for any reason.
@@ -261,6 +259,7 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
+/** The memory limits that were given to this process apply to the servers too. */
 function memoryFlags(): string[] {
   return process.execArgv.filter((flag) => flag.startsWith("--max-"));
 }
