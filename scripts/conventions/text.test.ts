@@ -14,6 +14,11 @@ test.each([
   ["a.md", "See /home/someone/notes.", "/home/someone: an absolute path of some machine"],
   ["a.ts", "// TODO: later", "TODO: finish it or file an issue"],
   ["a.test.ts", 'test.todo("x");', "test.todo: finish it or file an issue"],
+  [
+    "src/a.ts",
+    "export let a = 0;",
+    "export let: importers would not see it change, because the build copies imports into constants",
+  ],
   ["a.md", "`npm run dance`", "dance: no such npm script"],
   ["a.md", "npm start.", "start: no such npm script"],
   ["a.ts", '"npm run tool -- dance"', "dance: no such tool"],

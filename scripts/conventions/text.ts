@@ -61,6 +61,12 @@ function rulesFor(files: Files): Rule[] {
   return [
     { pattern: /(?<![\w.~$}])\/(work|root|home|Users|mnt)\/[\w.-]+/g, problem: "an absolute path of some machine" },
     { pattern: /\b(TODO|FIXME|XXX)\b|\b(test|it|describe)\.todo\b/g, problem: "finish it or file an issue" },
+    // See `bindImports` in bin/build.js.
+    {
+      pattern: /^export (let|var)\b/g,
+      problem: "importers would not see it change, because the build copies imports into constants",
+      unless: (_, file) => !/^(spec|src)\//.test(file),
+    },
     {
       pattern: /(?<=\bnpm run )\w[\w:-]*\w|(?<=\bnpm )(test|start)\b/g,
       problem: "no such npm script",
