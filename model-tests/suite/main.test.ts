@@ -41,5 +41,6 @@ test("an incomplete search fails", async () => {
 
 test("unknown names and options are usage errors", async () => {
   expect((await run("zab-tla/9,9,9,9")).exitCode).toBe(2);
+  expect((await run("--mutants", "no such mutant")).exitCode).toBe(2);
   expect((await run("--nosuch")).exitCode).toBe(2);
 });

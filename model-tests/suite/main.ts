@@ -55,6 +55,7 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
     };
     const tell = names.length > 0 || diagrams !== null ? showTrace : undefined;
     const mutants = named(MUTANTS, names);
+    if (mutants.length === 0) throw new UsageError(`No mutant's name begins with ${names.join(" or ")}.`);
     const killed = await runMutants(mutants, print, tell);
     const sound = names.length > 0 || tellKillers(killed);
     return sound && killed.size === mutants.length ? 0 : 1;
