@@ -11,12 +11,12 @@ test("the clock runs while processes sleep, but not while they wait for a proces
     return child.pid!;
   };
   const sleeping = start("0", "exec sleep 60");
-  const starved = start("19", "while :; do :; done");
+  const starved = start("8", "while :; do :; done");
   start("0", "while :; do :; done");
   await wait(300);
   const [own, theirs] = [new CpuAdjustedClock(() => [sleeping]), new CpuAdjustedClock(() => [starved])];
   for (const time of [own, theirs]) time.nowMs();
   await wait(500);
   // The kernel adds a wait when it ends, which may take more than one interval if other processes are busy too.
-  await vi.waitFor(() => expect(own.nowMs()).toBeGreaterThan(2 * theirs.nowMs()), { interval: 500, timeout: 20_000 });
+  await vi.waitFor(() => expect(own.nowMs()).toBeGreaterThan(2 * theirs.nowMs()), { interval: 1000, timeout: 20_000 });
 });

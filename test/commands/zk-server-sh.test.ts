@@ -20,27 +20,27 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
   mkdirSync(data);
   const settings = [`dataDir=${data}`, `clientPort=${port}`, "clientPortAddress=127.0.0.1", "admin.enableServer=false"];
   writeFileSync(join(root, "zoo.cfg"), settings.join("\n"));
-  const stranger = execa("sleep", ["60"], { reject: false, stdio: "ignore" });
+  const other = execa("sleep", ["60"], { reject: false, stdio: "ignore" });
   const zkServer = async (command: string): Promise<string> => {
     const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs") };
     return (await execa(inCheckout("bin/zkServer.sh"), [command], { env, reject: false })).stdout;
   };
   onTestFinished(async () => {
     await zkServer("stop");
-    stranger.kill();
+    other.kill();
     rmSync(root, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
   });
 
-  writeFileSync(pidFile, `${stranger.pid}\n`);
+  writeFileSync(pidFile, `${other.pid}\n`);
   expect(await zkServer("start")).toBe("Starting zookeeper ... STARTED");
   const server = readFileSync(pidFile, "utf8").trim();
-  expect(server).not.toBe(String(stranger.pid));
+  expect(server).not.toBe(String(other.pid));
   expect(await zkServer("start")).toBe(`Starting zookeeper ... already running as process ${server}.`);
 
   expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
-  writeFileSync(pidFile, `${stranger.pid}\n`);
+  writeFileSync(pidFile, `${other.pid}\n`);
   expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
-  expect(() => process.kill(Number(stranger.pid), 0)).not.toThrow();
+  expect(() => process.kill(Number(other.pid), 0)).not.toThrow();
 });
 
 test("properties for the server are taken from the flags for a JVM", async () => {

@@ -127,9 +127,9 @@ describe("invalid input from clients", () => {
   });
 
   test("fifty connections that send garbage do not affect other clients", { timeout: 60_000 }, async () => {
-    const strangers = Array.from({ length: 50 }, (_, i) => exchange(server.clientPort, [garbage(3, i + 1)]));
+    const others = Array.from({ length: 50 }, (_, i) => exchange(server.clientPort, [garbage(3, i + 1)]));
     await expectNobodyNoticed();
-    await Promise.all(strangers);
+    await Promise.all(others);
     await expectNobodyNoticed();
   });
 });

@@ -170,10 +170,12 @@ test("the client can be imported where code generation is off", async () => {
   await run("no-eval.mjs", source, { flags: ["--disallow-code-generation-from-strings"] });
 });
 
-test("the client package works alone, has no server, and is a download of at most 300 KB", async () => {
+test("the client package works alone, has no server, and has at most 300 KB of code and of download", async () => {
   const [folder, cwd] = [join(place, "client"), join(place, "client-project")];
   await writeClientPackage(folder);
   expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
+  const code = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".js"));
+  expect(code.reduce((bytes, file) => bytes + statSync(join(folder, file)).size, 0)).toBeLessThan(300_000);
   const tarball = await pack(folder);
   expect(statSync(tarball).size).toBeLessThan(300_000);
   await install(cwd, tarball);

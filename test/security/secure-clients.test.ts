@@ -66,7 +66,7 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
     authority.issue("ann", "/C=US/O=Org, Inc/CN=ann");
     authority.issue("revoked", "/CN=revoked");
     authority.issue("expired", "/CN=expired", { days: 0 });
-    new Authority(directory, "stranger").issue("foreign", "/CN=foreign");
+    new Authority(directory, "unknown").issue("foreign", "/CN=foreign");
     const crl = authority.revoke("revoked");
     writeFileSync(
       file("jaas.conf"),
@@ -116,7 +116,7 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
 
   test("logs a message if a client does not trust its certificate", async () => {
     // Node's client closes the connection without an alert; OpenSSL's sends one, like Java's.
-    const options = ["-connect", `127.0.0.1:${securePort}`, "-verify_return_error", "-CAfile", file("stranger.pem")];
+    const options = ["-connect", `127.0.0.1:${securePort}`, "-verify_return_error", "-CAfile", file("unknown.pem")];
     await execa("openssl", ["s_client", ...options], { reject: false, stdin: "ignore", timeout: 10_000 });
     await logged("it does not accept this server's certificate");
   });
@@ -148,8 +148,8 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
     await zk.create("/typescript", "x", { acl: [{ perms: 31, scheme: "sasl", id: "bob" }] });
     expect(String((await zk.getData("/typescript")).data)).toBe("x");
     await zk.close();
-    const stranger = connectClient(`127.0.0.1:${securePort}`, { tls, sasl: { ...sasl, password: "guess" } });
-    await expect(stranger.getData("/typescript")).rejects.toThrow("AuthFailed");
+    const unknown = connectClient(`127.0.0.1:${securePort}`, { tls, sasl: { ...sasl, password: "guess" } });
+    await expect(unknown.getData("/typescript")).rejects.toThrow("AuthFailed");
     const stores = `zookeeper.client.secure=true
 zookeeper.ssl.keyStore.location=${file("ann.pem")}
 zookeeper.ssl.trustStore.location=${authority.certificate}

@@ -110,13 +110,13 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
   );
 
   test("refuse plain connections and connections without a trusted certificate", { timeout: 90_000 }, async () => {
-    const stranger = new Authority(directory, "stranger").issue("foreign", "/CN=foreign", { hosts: "IP:127.0.0.1" });
+    const unknown = new Authority(directory, "unknown").issue("foreign", "/CN=foreign", { hosts: "IP:127.0.0.1" });
     const elsewhere = authority.issue("elsewhere", "/CN=elsewhere", { hosts: "IP:192.0.2.1" });
     await using ensemble = await startEnsemble({ servers: 3, settings: stores(), start: false });
     for (const server of ensemble.servers) set(server, "onlySecure");
     const [first, second, third] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
     for (const [pem, message] of [
-      [stranger, 'its certificate of "foreign" is refused'],
+      [unknown, 'its certificate of "foreign" is refused'],
       [elsewhere, "it was made for IP Address:192.0.2.1, not for 127.0.0.1"],
     ] as const) {
       third.set("ssl.quorum.keyStore.location", pem);

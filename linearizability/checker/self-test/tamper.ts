@@ -21,7 +21,7 @@ import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
 import { type HistoryWriter, STARTED_AT } from "./history-writer.ts";
 import { logOf, withDigests } from "./txns.ts";
 
-const STRANGER = 0x0500000000000001n as SessionId;
+const UNKNOWN_SESSION = 0x0500000000000001n as SessionId;
 
 export function tamperedLogs(
   servers: readonly number[],
@@ -81,7 +81,7 @@ function tampered(
     case "foreign":
       return [
         ...txns,
-        makeTxn(STRANGER, 0, next, STARTED_AT, { type: OpCode.createSession, timeOut: 6000 }, null),
+        makeTxn(UNKNOWN_SESSION, 0, next, STARTED_AT, { type: OpCode.createSession, timeOut: 6000 }, null),
         foreign(name, value, next),
       ];
     case "digests":
@@ -111,5 +111,5 @@ function foreign(verb: string, path: string, after: number): Txn {
       : verb === "set"
         ? { type: OpCode.setData, path, data: bytesOf("?"), version: 1 }
         : { type: OpCode.create, path, data: null, acl: [], ephemeral: false, parentCVersion: -1 };
-  return makeTxn(STRANGER, 1, zxid, STARTED_AT, body, null);
+  return makeTxn(UNKNOWN_SESSION, 1, zxid, STARTED_AT, body, null);
 }

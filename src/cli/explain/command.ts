@@ -84,16 +84,20 @@ const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
 async function read(file: string): Promise<LifeReader | LogReader> {
   let reader: LifeReader | LogReader | null = null;
   let number = 0;
+  /** The error of an incomplete line. A server that is killed leaves one at the end, or before its next start. */
+  let torn: unknown = null;
   for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })) {
     number++;
+    if (torn !== null && !line.startsWith('[1,"server"')) throw torn;
+    torn = null;
     reader ??= /^\[\d+,"/.test(line) ? new LifeReader() : new LogReader();
     if (reader instanceof LogReader) reader.line(line);
     else if (!PER_PACKET_LINE.test(line)) {
       try {
         reader.line(decodeJson(TraceLine, line, file, number));
       } catch (error) {
-        // The last line can be incomplete if the server was killed.
         if (line.endsWith("]")) throw error;
+        torn = error;
       }
     }
   }

@@ -60,7 +60,7 @@ test.skipIf(!openssl)("a certificate with its issuer's name is verified with the
 
   expect(await answerTo(authority.issue("client", "/CN=home"))).toBe("welcome");
   expect(await answerTo(authority.issue("expired", "/CN=home", { days: 0 }))).toBe("");
-  expect(await answerTo(new Authority(other, "home").issue("stranger", "/CN=home"))).toBe("");
+  expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
   const refusals = told.flatMap((message) => message.split('its certificate of "home" is refused: ')[1] ?? []);
   expect(refusals).toEqual(["CERT_HAS_EXPIRED", "DEPTH_ZERO_SELF_SIGNED_CERT"]);
 });

@@ -50,9 +50,9 @@ test.each([
   ["474554202f20485454502f312e31", "it does not speak ZooKeeper's protocol: its first bytes are 0x47455420"],
 ])("what a client of another protocol did wrong: %s", (hex, reason) => {
   const server = new StandaloneServer();
-  const stranger = server.accept();
-  stranger.send(Buffer.from(hex, "hex"));
-  expect(stranger.closed).toBe(true);
+  const other = server.accept();
+  other.send(Buffer.from(hex, "hex"));
+  expect(other.closed).toBe(true);
   expect(server.reports.map(({ message }) => message)).toEqual([`A client's connection is dropped: ${reason}`]);
 });
 

@@ -411,9 +411,9 @@ describe("limits of memory:", () => {
 
 test("setWatches does not reveal nodes that the client may not read", () => {
   const server = new StandaloneServer();
-  const [owner, stranger] = [server.connect(), server.connect()];
+  const [owner, other] = [server.connect(), server.connect()];
   owner.one(...op.auth("digest", "owner:x"));
   owner.one(...op.create("/secret", { acl: [{ perms: 31, scheme: "auth", id: "" }] }));
-  const replies = stranger.ask(...op.setWatches(0, ["/secret", "/gone"], ["/secret"], ["/secret"]));
+  const replies = other.ask(...op.setWatches(0, ["/secret", "/gone"], ["/secret"], ["/secret"]));
   expect(replies.map(({ xid }) => xid).filter((xid) => xid === -1)).toHaveLength(1);
 });
