@@ -9,11 +9,13 @@ import { clientConnectionMachine } from "./connection/client-connection.machine.
 import { serverConnectionMachine } from "./connection/server-connection.machine.ts";
 import { electionMachine } from "./election/election.machine.ts";
 import { learnerHandlerMachine } from "./ensemble/learner-handler.machine.ts";
+import { loginMachine } from "./ensemble/login.machine.ts";
 import {
   CLIENT_CONNECTION_EVENTS,
   ELECTION_EVENTS,
   type EventSource,
   LEARNER_HANDLER_EVENTS,
+  LOGIN_EVENTS,
   PEER_EVENTS,
   RECOVERY_EVENTS,
   SERVER_CONNECTION_EVENTS,
@@ -57,6 +59,12 @@ export const charts: readonly Chart[] = [
     title: "The leader's view of one learner; one per link.",
     machine: learnerHandlerMachine,
     sources: LEARNER_HANDLER_EVENTS,
+  },
+  {
+    role: "Ensemble",
+    title: "The login between two servers; one at each end of a connection, if logins are enabled.",
+    machine: loginMachine,
+    sources: LOGIN_EVENTS,
   },
   {
     role: "Sessions",

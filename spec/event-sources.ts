@@ -6,6 +6,7 @@ import type { ClientConnectionEvent } from "./connection/client-connection.machi
 import type { ServerConnectionEvent } from "./connection/server-connection.machine.ts";
 import type { ElectionEvent } from "./election/counting.ts";
 import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts";
+import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
@@ -87,6 +88,26 @@ export const LEARNER_HANDLER_EVENTS: Sources<LearnerHandlerEvent> = {
   HISTORY_SENT: "wire",
   LEARNER_SILENT: "clock",
   LINK_CLOSED: "wire",
+};
+
+export const LOGIN_EVENTS: Sources<LoginEvent> = {
+  ACCEPTED: "wire",
+  CONNECTED: "wire",
+  RECEIVED: "wire",
+  ENDED: "wire",
+  CLOSED: "wire",
+  WRITE: "inside",
+  FINISH: "inside",
+  INTRODUCTION_SENT: "inside",
+  INTRODUCTION: "wire",
+  BAD_INTRODUCTION: "wire",
+  LOGIN_REQUEST: "wire",
+  RIGHT_RESPONSE: "wire",
+  WRONG_RESPONSE: "wire",
+  CHALLENGE: "wire",
+  SUCCESS: "wire",
+  REFUSAL: "wire",
+  OTHER_BYTES: "wire",
 };
 
 export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {

@@ -4,6 +4,7 @@ import type { Check, Mutant } from "../checker/check.ts";
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
+import { LOGIN_CHECKS } from "../models/login/login-model.ts";
 import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-checks.ts";
 import { ZAB_CHECKS } from "../models/zab/zab-checks.ts";
 import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
@@ -13,6 +14,7 @@ import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
 import { CLIENT_MUTANTS } from "../mutants/client-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
+import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
@@ -35,6 +37,7 @@ const zabTla: Check[] = ZAB_COUNTS.map(({ bounds, epochs, text, symmetry, length
 export const CHECKS: readonly Check[] = [
   ...zabTla,
   ...ZAB_CHECKS,
+  ...LOGIN_CHECKS,
   ...ELECTION_CHECKS,
   ...JOINED_CHECKS,
   ...RECONFIG_CHECKS,
@@ -44,6 +47,7 @@ export const CHECKS: readonly Check[] = [
 export const MUTANTS: readonly Mutant[] = [
   ...ZAB_MUTANTS,
   ...ZAB_PRODUCTION_MUTANTS,
+  ...LOGIN_MUTANTS,
   ...ELECTION_MUTANTS,
   ...JOINED_MUTANTS,
   ...RECONFIG_MUTANTS,

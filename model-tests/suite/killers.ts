@@ -10,6 +10,7 @@ import {
   ELECTION_STEP_INVARIANTS,
   EVERYONE_SETTLES,
 } from "../../spec/invariants/election.invariants.ts";
+import { LOGIN_INVARIANTS } from "../../spec/invariants/login.invariants.ts";
 import {
   MEMBERSHIP_INVARIANTS,
   MEMBERSHIP_LIVENESS,
@@ -26,12 +27,14 @@ import {
 } from "../../spec/invariants/zab.invariants.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import type { Mutant } from "../checker/check.ts";
+import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-model.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { DEPOSED_SYNC } from "../mutants/client-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
+import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
 import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
@@ -55,6 +58,11 @@ export const FAMILIES: readonly Family[] = [
     name: "zab",
     invariants: titles([...PRODUCTION_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS]),
     mutants: ZAB_PRODUCTION_MUTANTS,
+  },
+  {
+    name: "login",
+    invariants: [...titles(LOGIN_INVARIANTS), LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH],
+    mutants: LOGIN_MUTANTS,
   },
   {
     name: "election",

@@ -180,7 +180,13 @@ class ServerHost {
     this.#sockets = new Sockets({
       deliver: this.input,
       report,
-      transports: transportsFor(config, () => this.#server.view.members(), cryptography, report),
+      transports: transportsFor(
+        config,
+        () => this.#server.view.members(),
+        cryptography,
+        report,
+        this.#server.trace.sink,
+      ),
       clientBacklog: config.clientPortListenBacklog,
       bindRetries: config.electionPortBindRetry,
     });

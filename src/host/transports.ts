@@ -1,3 +1,4 @@
+import type { TraceSink } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Reporter } from "../common/io/environment.ts";
 import type { ServerConfig } from "../server/config/config.ts";
@@ -8,7 +9,7 @@ import { LiveContext } from "./tls/live-context.ts";
 import { TlsTransport } from "./tls/tls-transport.ts";
 
 /**
- * `members`: the present servers of the ensemble.
+ * `members`: the present servers of the ensemble. `traced`: receives the steps of logins between servers.
  * @throws StartError if the certificates cannot be used
  */
 export function transportsFor(
@@ -16,6 +17,7 @@ export function transportsFor(
   members: () => readonly ServerSpec[],
   cryptography: Cryptography,
   report: Reporter,
+  traced?: TraceSink,
 ): Transports {
   const { clientTls, quorumTls, clientPortUnification, sslQuorum, portUnification } = config;
   const contexts: LiveContext[] = [];
@@ -57,7 +59,7 @@ export function transportsFor(
   }
   const { quorumAuth: auth } = config;
   const between = (port: "election" | "quorum"): Transport =>
-    auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, report });
+    auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, report, traced });
   const learners = between("quorum");
   return {
     client,

@@ -8,6 +8,7 @@ import { clientConnectionMachine } from "../../../spec/connection/client-connect
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
+import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
@@ -117,6 +118,16 @@ const learnerHandler = samples(
   },
 );
 
+const login = samples(
+  loginMachine,
+  record({ electionPort: fc.boolean(), learnerRequireSasl: fc.boolean(), serverRequireSasl: fc.boolean() }),
+  {
+    WRONG_RESPONSE: record({ reason }),
+    CHALLENGE: record({ wellFormed: fc.boolean() }),
+    SUCCESS: record({ proved: fc.boolean() }),
+  },
+);
+
 const clientConnection = samples(
   clientConnectionMachine,
   record({ timeoutMs: fc.constant(30_000), servers: pick(1, 3) }),
@@ -165,6 +176,7 @@ const all = [
   peer,
   election,
   learnerHandler,
+  login,
   recovery,
   clientConnection,
   samples(serverConnectionMachine, none, {}),

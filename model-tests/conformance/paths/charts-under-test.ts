@@ -5,6 +5,7 @@ import { serverConnectionMachine } from "../../../spec/connection/server-connect
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
+import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
@@ -20,6 +21,7 @@ import {
   handlerAlphabet,
   LearnerHandlerRig,
 } from "./rigs/learner-handler-rig.ts";
+import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
@@ -115,6 +117,10 @@ function handlerSetting(name: string, leastPairs: number, variant: HandlerVarian
   };
 }
 
+function loginSetting(name: string, leastPairs: number, input: LoginSettings): Setting {
+  return { name, leastPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
+}
+
 function clientSetting(name: string, leastPairs: number, variant: ClientVariant): Setting {
   const { servers } = variant;
   return {
@@ -169,6 +175,26 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         }),
         similar: true,
       },
+    ],
+  },
+  {
+    machine: loginMachine,
+    settings: [
+      loginSetting("on the election port", 120, {
+        electionPort: true,
+        learnerRequireSasl: true,
+        serverRequireSasl: true,
+      }),
+      loginSetting("on the quorum port", 113, {
+        electionPort: false,
+        learnerRequireSasl: true,
+        serverRequireSasl: true,
+      }),
+      loginSetting("that is optional", 35, {
+        electionPort: true,
+        learnerRequireSasl: false,
+        serverRequireSasl: false,
+      }),
     ],
   },
   {

@@ -146,7 +146,8 @@ export class Life implements Surroundings {
 
   #start(name: string, event: TracedEvent): ChartReplay {
     const id = machineOf(name);
-    if (id === null) this.refuse("readable", `a chart named ${name}`, "peer, election, recovery or learner.N");
+    if (id === null)
+      this.refuse("readable", `a chart named ${name}`, "peer, election, recovery, learner.N or login.PORT.N");
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
       this.refuse("chart-from", `${name} starts again`, `a step from ${before.state}`);
@@ -436,8 +437,9 @@ function describe(line: TraceLine): string {
 }
 
 /** The chart for a name. */
-function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-handler" | null {
+function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-handler" | "login" | null {
   if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
+  if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;
 }
 

@@ -41,7 +41,10 @@ const line = <const Kind extends string, Values extends S.TupleType.Elements>(ki
 
 const zxid = named("zxid", Zxid);
 const id = named("id", S.Int);
-const chart = named("chart", S.String.pipe(S.pattern(/^(peer|election|recovery|session|learner\.\d+)$/)));
+const chart = named(
+  "chart",
+  S.String.pipe(S.pattern(/^(peer|election|recovery|session|learner\.\d+|login\.\w+\.\d+)$/)),
+);
 /** "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns from a follower. */
 const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));
 const packet = named("packet", S.String.pipe(S.pattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));

@@ -1,5 +1,5 @@
 /** Packets with which servers log in to each other before the quorum protocols begin (QuorumAuth, quorumAuth.jute). */
-import { JuteError, JuteReader } from "../jute/jute-reader.ts";
+import { JuteReader } from "../jute/jute-reader.ts";
 import { JuteWriter } from "../jute/jute-writer.ts";
 
 /** -0xa0dbcafecafe1234 in Apache's source. */
@@ -24,11 +24,7 @@ export function writeQuorumAuthPacket(status: number, token: Buffer): Buffer {
   return writer.take();
 }
 
-/**
- * Returns null if more bytes are needed, "other" if the bytes are no such packet.
- *
- * @throws JuteError if the token is too long
- */
+/** Returns null if more bytes are needed, "other" if the bytes are no such packet or its token is too long. */
 export function readQuorumAuthPacket(bytes: Buffer): QuorumAuthPacket | null | "other" {
   const known = Math.min(bytes.length, MAGIC.length);
   if (!bytes.subarray(0, known).equals(MAGIC.subarray(0, known))) return "other";
@@ -36,7 +32,7 @@ export function readQuorumAuthPacket(bytes: Buffer): QuorumAuthPacket | null | "
   const reader = new JuteReader(bytes, MAGIC.length);
   const status = reader.int();
   const size = Math.max(0, reader.int());
-  if (size > MOST_TOKEN_BYTES) throw new JuteError("BAD_LENGTH", `A SASL token of ${size} bytes`, size);
+  if (size > MOST_TOKEN_BYTES) return "other";
   if (bytes.length < HEADER_BYTES + size) return null;
   const token = Buffer.from(bytes.subarray(HEADER_BYTES, HEADER_BYTES + size));
   return { status, token, length: HEADER_BYTES + size };

@@ -1,0 +1,194 @@
+/**
+ * The login by SASL with which a connection between servers begins (`quorum.auth.*`), at either end and on every port.
+ * Source: SaslQuorumAuthServer, SaslQuorumAuthLearner. Diagram: login.
+ *
+ * Events say what a packet has proved, and contain no tokens or passwords, because they are written to traces.
+ */
+import { and, setup } from "xstate";
+import { chartActions, type HotIn } from "../chart-actions.ts";
+
+const LOGIN_LIMIT_MS = 5000;
+
+export interface LoginSettings {
+  /** On the election port, the connecting server sends its id and addresses before it logs in. */
+  readonly electionPort: boolean;
+  /** Whether this server logs in when it connects, and demands a proof in return. */
+  readonly learnerRequireSasl: boolean;
+  /** Whether this server refuses connections without a login. */
+  readonly serverRequireSasl: boolean;
+}
+
+export type LoginEvent =
+  // the socket; ENDED: the other server sends nothing more
+  | { readonly type: "ACCEPTED" | "CONNECTED" | "RECEIVED" | "ENDED" | "CLOSED" }
+  // this server uses a connection that was announced before the login
+  | { readonly type: "WRITE" | "FINISH" | "INTRODUCTION_SENT" }
+  // from the connecting server
+  | { readonly type: "INTRODUCTION" | "BAD_INTRODUCTION" | "LOGIN_REQUEST" | "RIGHT_RESPONSE" }
+  | { readonly type: "WRONG_RESPONSE"; readonly reason: string }
+  // from the accepting server
+  | { readonly type: "CHALLENGE"; readonly wellFormed: boolean }
+  | { readonly type: "SUCCESS"; readonly proved: boolean }
+  | { readonly type: "REFUSAL" }
+  /** Bytes that are no login packet. */
+  | { readonly type: "OTHER_BYTES" };
+
+export type LoginEffect =
+  | { readonly type: "request.send" | "challenge.send" | "response.send" | "success.send" | "refusal.send" }
+  /** Tells this server that the connection exists. */
+  | { readonly type: "connection.announce" }
+  /** Between these two, what this server writes is passed to the chart as WRITE and FINISH. */
+  | { readonly type: "output.hold" | "output.release" }
+  /** This server receives everything that was not part of the login, and all further bytes. */
+  | { readonly type: "input.release" }
+  /** The accepting or the connecting end logs the reason and closes the connection. */
+  | { readonly type: "connection.refuse" | "connection.abandon"; readonly reason: string };
+
+const loginSetup = setup({
+  types: { context: {} as LoginSettings, events: {} as LoginEvent, input: {} as LoginSettings },
+  actions: chartActions<LoginEffect>(),
+  guards: {
+    electionPort: ({ context }) => context.electionPort,
+    learnerRequireSasl: ({ context }) => context.learnerRequireSasl,
+    serverRequireSasl: ({ context }) => context.serverRequireSasl,
+    wellFormed: ({ event }) => event.type === "CHALLENGE" && event.wellFormed,
+    proved: ({ event }) => event.type === "SUCCESS" && event.proved,
+  },
+  delays: { loginLimit: LOGIN_LIMIT_MS },
+});
+
+const announce = { type: "effect", params: { type: "connection.announce" } } as const;
+const refuse = (reason: string) =>
+  ({ target: "#login.closed", actions: { type: "effect", params: { type: "connection.refuse", reason } } }) as const;
+const abandon = (reason: string) =>
+  ({ target: "#login.closed", actions: { type: "effect", params: { type: "connection.abandon", reason } } }) as const;
+const unproved = abandon("did not prove that it knows the password");
+
+const life = loginSetup.createStateConfig({
+  initial: "idle",
+  states: {
+    idle: {
+      description: "The connection is established, including TLS if it is used. Nothing was sent or read yet.",
+      on: {
+        ACCEPTED: [{ guard: "electionPort", target: "accepting" }, { target: "accepting.awaitingRequest" }],
+        CONNECTED: [
+          { guard: and(["learnerRequireSasl", "electionPort"]), target: "connecting" },
+          { guard: "learnerRequireSasl", target: "connecting.awaitingChallenge" },
+          { target: "open", actions: announce },
+        ],
+      },
+    },
+    accepting: {
+      description: "The other server has connected. This server does not know of the connection yet.",
+      initial: "awaitingIntroduction",
+      after: { loginLimit: "anonymous" },
+      on: {
+        RECEIVED: { actions: { type: "hot", params: { handler: "login.readToken" } } },
+        OTHER_BYTES: "anonymous",
+        ENDED: "anonymous",
+        CLOSED: "closed",
+      },
+      states: {
+        awaitingIntroduction: {
+          description: "The other server's id and addresses come first. They are kept until the login is over.",
+          on: {
+            RECEIVED: { actions: { type: "hot", params: { handler: "login.readIntroduction" } } },
+            INTRODUCTION: "awaitingRequest",
+            BAD_INTRODUCTION: refuse("it did not identify itself"),
+          },
+        },
+        awaitingRequest: {
+          description: "The first login packet asks for a challenge. Its content is ignored.",
+          on: { LOGIN_REQUEST: "awaitingResponse" },
+        },
+        awaitingResponse: {
+          description: "The other server has one attempt to answer a new challenge with a user's password.",
+          entry: { type: "effect", params: { type: "challenge.send" } },
+          on: {
+            RIGHT_RESPONSE: {
+              target: "#login.open",
+              actions: [{ type: "effect", params: { type: "success.send" } }, announce],
+            },
+            WRONG_RESPONSE: {
+              target: "#login.closed",
+              actions: [
+                { type: "effect", params: { type: "refusal.send" } },
+                { type: "effect", params: ({ event }) => ({ type: "connection.refuse", reason: event.reason }) },
+              ],
+            },
+          },
+        },
+      },
+    },
+    anonymous: {
+      description: "The other server does not log in. This is allowed while an ensemble is being changed to logins.",
+      always: [
+        { guard: "serverRequireSasl", ...refuse("it did not log in (quorum.auth.serverRequireSasl)") },
+        { target: "open", actions: announce },
+      ],
+    },
+    connecting: {
+      description: "This server logs in. The other server has to prove that it knows the password too.",
+      initial: "introducing",
+      // On the other ports, the time limit for connecting includes the login.
+      after: {
+        loginLimit: { guard: "electionPort", ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`) },
+      },
+      on: {
+        RECEIVED: { actions: { type: "hot", params: { handler: "login.readAnswer" } } },
+        WRITE: { actions: { type: "hot", params: { handler: "output.keep" } } },
+        FINISH: { actions: { type: "hot", params: { handler: "output.keepEnd" } } },
+        CHALLENGE: unproved,
+        SUCCESS: unproved,
+        REFUSAL: abandon("refused this one's login"),
+        ENDED: {},
+        CLOSED: "closed",
+      },
+      states: {
+        introducing: {
+          description:
+            "This server's first write, its id and addresses, is sent at once. Later writes wait for the proof.",
+          entry: [{ type: "effect", params: { type: "output.hold" } }, announce],
+          on: {
+            WRITE: { actions: { type: "hot", params: { handler: "output.introduce" } } },
+            INTRODUCTION_SENT: "awaitingChallenge",
+          },
+        },
+        awaitingChallenge: {
+          description: "This server has asked for a challenge.",
+          entry: { type: "effect", params: { type: "request.send" } },
+          on: {
+            CHALLENGE: [{ guard: "wellFormed", target: "awaitingProof" }, abandon("sent no DIGEST-MD5 challenge")],
+          },
+        },
+        awaitingProof: {
+          description: "The response contains a challenge in return. Success counts only with the answer to it.",
+          entry: { type: "effect", params: { type: "response.send" } },
+          on: {
+            SUCCESS: [
+              {
+                guard: and(["proved", "electionPort"]),
+                target: "#login.open",
+                actions: { type: "effect", params: { type: "output.release" } },
+              },
+              { guard: "proved", target: "#login.open", actions: announce },
+            ],
+          },
+        },
+      },
+    },
+    open: {
+      description: "The connection belongs to the election or to Zab. Its bytes no longer pass through this chart.",
+      type: "final",
+      entry: { type: "effect", params: { type: "input.release" } },
+    },
+    closed: {
+      description: "Everything that was received or held back is discarded.",
+      type: "final",
+    },
+  },
+});
+
+export const loginMachine = loginSetup.createMachine({ id: "login", context: ({ input }) => input, ...life });
+
+export type LoginHot = HotIn<typeof life>;
