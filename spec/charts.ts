@@ -10,12 +10,14 @@ import { serverConnectionMachine } from "./connection/server-connection.machine.
 import { electionMachine } from "./election/election.machine.ts";
 import { learnerHandlerMachine } from "./ensemble/learner-handler.machine.ts";
 import { loginMachine } from "./ensemble/login.machine.ts";
+import { observedServerMachine } from "./ensemble/observed-server.machine.ts";
 import {
   CLIENT_CONNECTION_EVENTS,
   ELECTION_EVENTS,
   type EventSource,
   LEARNER_HANDLER_EVENTS,
   LOGIN_EVENTS,
+  OBSERVED_SERVER_EVENTS,
   PEER_EVENTS,
   RECOVERY_EVENTS,
   SERVER_CONNECTION_EVENTS,
@@ -59,6 +61,12 @@ export const charts: readonly Chart[] = [
     title: "The leader's view of one learner; one per link.",
     machine: learnerHandlerMachine,
     sources: LEARNER_HANDLER_EVENTS,
+  },
+  {
+    role: "Ensemble",
+    title: "Whom an observer learns from, a follower or the leader; one per observer.",
+    machine: observedServerMachine,
+    sources: OBSERVED_SERVER_EVENTS,
   },
   {
     role: "Ensemble",

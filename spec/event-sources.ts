@@ -7,6 +7,7 @@ import type { ServerConnectionEvent } from "./connection/server-connection.machi
 import type { ElectionEvent } from "./election/counting.ts";
 import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts";
 import type { LoginEvent } from "./ensemble/login.machine.ts";
+import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
@@ -88,6 +89,21 @@ export const LEARNER_HANDLER_EVENTS: Sources<LearnerHandlerEvent> = {
   HISTORY_SENT: "wire",
   LEARNER_SILENT: "clock",
   LINK_CLOSED: "wire",
+};
+
+export const OBSERVED_SERVER_EVENTS: Sources<ObservedServerEvent> = {
+  LEADERLESS: "inside",
+  CHOSEN: "inside",
+  MASTER_CONNECTED: "inside",
+  MASTER_ACCEPTED: "inside",
+  OBSERVING: "inside",
+  MASTER_LOST: "inside",
+  INQUIRY_CONNECTED: "wire",
+  INQUIRY_ACCEPTED: "wire",
+  INQUIRY_REFUSED: "wire",
+  INQUIRY_CLOSED: "wire",
+  TURN_ENDED: "inside",
+  CLIENTS_ANSWERED: "inside",
 };
 
 export const LOGIN_EVENTS: Sources<LoginEvent> = {

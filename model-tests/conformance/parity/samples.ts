@@ -9,6 +9,7 @@ import { serverConnectionMachine } from "../../../spec/connection/server-connect
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
+import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
@@ -118,6 +119,16 @@ const learnerHandler = samples(
   },
 );
 
+const observedServer = samples(
+  observedServerMachine,
+  record({ usesFollowers: pick(true, true, false), syncLimitMs: fc.constant(10_000) }),
+  {
+    LEADERLESS: record({ look: record({ zxid, currentEpoch: epoch, delayMs: pick(0, 100) }) }),
+    CHOSEN: record({ follower: pick(null, 1 as ServerId) }),
+    INQUIRY_CONNECTED: record({ follower: server }),
+  },
+);
+
 const login = samples(
   loginMachine,
   record({ electionPort: fc.boolean(), learnerRequireSasl: fc.boolean(), serverRequireSasl: fc.boolean() }),
@@ -176,6 +187,7 @@ const all = [
   peer,
   election,
   learnerHandler,
+  observedServer,
   login,
   recovery,
   clientConnection,

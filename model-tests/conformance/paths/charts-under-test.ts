@@ -6,6 +6,7 @@ import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.machine.ts";
+import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
@@ -22,6 +23,7 @@ import {
   LearnerHandlerRig,
 } from "./rigs/learner-handler-rig.ts";
 import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
+import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./rigs/observed-server-rig.ts";
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
@@ -117,6 +119,17 @@ function handlerSetting(name: string, leastPairs: number, variant: HandlerVarian
   };
 }
 
+function observedSetting(name: string, leastPairs: number, usesFollowers: boolean): Setting {
+  return {
+    name,
+    leastPairs,
+    input: { usesFollowers, syncLimitMs: OBSERVED_SYNC_LIMIT_MS },
+    alphabet: observedAlphabet,
+    memory: ({ context }) => `${context.follower} ${context.hasObserved} ${context.impatient}`,
+    rig: () => new ObservedServerRig(usesFollowers),
+  };
+}
+
 function loginSetting(name: string, leastPairs: number, input: LoginSettings): Setting {
   return { name, leastPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
 }
@@ -175,6 +188,13 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         }),
         similar: true,
       },
+    ],
+  },
+  {
+    machine: observedServerMachine,
+    settings: [
+      observedSetting("with observerMasterPort", 320, true),
+      observedSetting("without observerMasterPort", 140, false),
     ],
   },
   {

@@ -147,7 +147,7 @@ export class Life implements Surroundings {
   #start(name: string, event: TracedEvent): ChartReplay {
     const id = machineOf(name);
     if (id === null)
-      this.refuse("readable", `a chart named ${name}`, "peer, election, recovery, learner.N or login.PORT.N");
+      this.refuse("readable", `a chart named ${name}`, "peer, election, recovery, observed, learner.N or login.PORT.N");
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
       this.refuse("chart-from", `${name} starts again`, `a step from ${before.state}`);
@@ -222,6 +222,12 @@ export class Life implements Surroundings {
         return;
       case "SERVING":
         if (!this.#serving) missing("the leader in broadcast");
+        return;
+      case "MASTER_CONNECTED":
+        if (!this.peer.matches("observing.discovery.awaitingLeaderInfo")) missing("LEADER_CONNECTED first");
+        return;
+      case "OBSERVING":
+        if (!this.peer.matches("observing.broadcast")) missing("the observer in broadcast");
         return;
       case "HISTORY_SENT":
         if (this.#learners.get(name)?.historySent !== true) missing("DIFF, TRUNC or SNAP sent first");
@@ -437,8 +443,9 @@ function describe(line: TraceLine): string {
 }
 
 /** The chart for a name. */
-function machineOf(chart: string): "peer" | "election" | "recovery" | "learner-handler" | "login" | null {
+function machineOf(chart: string): string | null {
   if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
+  if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;
 }

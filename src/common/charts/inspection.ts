@@ -5,6 +5,7 @@
 import type { AnyStateMachine, EventObject } from "xstate";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
+import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { ChartContent } from "./chart-trace.ts";
@@ -17,6 +18,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   election: electionMachine,
   recovery: recoveryMachine,
   learner: learnerHandlerMachine,
+  observed: observedServerMachine,
 };
 
 export interface InspectionOptions {

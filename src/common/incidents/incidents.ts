@@ -39,7 +39,7 @@ const TOGETHER_MS = 1500;
 /** A connection reset is noticed within this time, in ms. */
 const SOON_MS = 500;
 export const FIRST_WORDS_OF_SILENCE = "nothing heard from the leader for ";
-/** An observer leaves the leader for a follower (src/server/replication/observer/observed-server.ts). */
+/** An observer leaves the leader for a follower (spec/ensemble/observed-server.machine.ts). */
 export const LAST_WORDS_OF_CHANGE = "accepts observers again";
 
 export function incidentsOf(traced: readonly Life[]): Incident[] {

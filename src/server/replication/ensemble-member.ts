@@ -61,9 +61,6 @@ export interface EnsembleMemberOptions {
 /** At least a tick (QuorumPeer.run). */
 const READ_ONLY_AFTER_MS = 2000;
 
-/** Timer after which an observer looks for its next leader. */
-const DELAYED_LOOK = "observer:look";
-
 export class EnsembleMember {
   /** null on a standalone server. */
   readonly election: ElectionRole | null;
@@ -77,8 +74,6 @@ export class EnsembleMember {
   readonly #peer: Peer;
   readonly #reconfiguration: LiveReconfiguration;
   readonly observed: ObservedServer;
-  /** Starts the election that this observer has delayed. */
-  #delayedLook = (): void => {};
   /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
   learnsFrom: ServerId | null = null;
   /** The latest request to transfer the leadership. */
@@ -103,12 +98,9 @@ export class EnsembleMember {
       ...options,
       voters: () => this.quorum.voters,
       reaches: (id) => this.#electionPort.channels.reaches(id),
-      observedLeader: () => {
-        const { leader } = this.peer.context;
-        return this.peer.matches("observing.broadcast") && this.learnsFrom === leader ? leader : null;
-      },
-      isWaiting: () => this.peer.matches("observing.discovery.awaitingLeaderInfo"),
-      isAccepted: () => this.peer.matches("observing.synchronization") || this.peer.matches("observing.broadcast"),
+      charts: new ChartRunners(options),
+      leader: () => this.peer.context.leader,
+      look: (zxid, currentEpoch) => this.election?.look(zxid, currentEpoch),
       connect: (follower) => this.#connect(follower, config.observerMasterPort),
       introduction: () => ({
         acceptedEpoch: this.peer.context.acceptedEpoch,
@@ -193,7 +185,6 @@ export class EnsembleMember {
     standalone?.tick();
     this.#peer.tick();
     this.#reconfiguration.tick();
-    this.observed.tick();
   }
 
   /** Makes this follower the leader, if this server leads; `lastTransfer` shows the outcome. */
@@ -229,7 +220,7 @@ export class EnsembleMember {
   fire(timer: string): void {
     if (timer.startsWith("peer:")) this.peer.fire(timer);
     else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
-    else if (timer === DELAYED_LOOK) this.#delayedLook();
+    else if (timer.startsWith("observed:")) this.observed.chart.fire(timer);
     else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
     else if (timer === ROLE_CHANGE) this.#reconfiguration.changeRole();
     else if (timer === STEP_DOWN) this.#reconfiguration.stepDown();
@@ -258,7 +249,7 @@ export class EnsembleMember {
   connected(socket: number, owner: "election" | "leader"): void {
     if (owner === "election") return this.#electionPort.channels.connected(socket);
     const link = this.#linkToLeader(socket);
-    if (link === null) return this.observed.inquiry(socket)?.connected();
+    if (link === null) return this.observed.connected(socket);
     link.lastHeardMs = this.#options.environment.monotonicMs();
     this.peer.send({ type: "LEADER_CONNECTED" });
   }
@@ -270,7 +261,7 @@ export class EnsembleMember {
       if (learnerMaster === null) this.#earlyLearners.data(socket, chunk);
       else learnerMaster.handler(socket)?.data(chunk);
     } else if (this.#linkToLeader(socket) !== null) this.roles.learner?.connection.data(chunk);
-    else this.observed.inquiry(socket)?.data(chunk);
+    else this.observed.data(socket, chunk);
   }
 
   drained(socket: number, owner: "leader" | "learner", effects: Effects): void {
@@ -289,7 +280,7 @@ export class EnsembleMember {
       const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
       const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
       if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
-    } else this.observed.inquiry(socket)?.closed();
+    } else this.observed.closed(socket);
   }
 
   listenFailed(message: string): void {
@@ -304,7 +295,7 @@ export class EnsembleMember {
   /** Sends what the roles have written to other servers in this turn. */
   flush(effects: Effects): void {
     this.lastTransfer?.progress();
-    this.observed.progress();
+    this.observed.chart.hot.TURN_ENDED?.();
     const { leader, learner } = this.roles;
     if (leader !== null) leader.flush(effects);
     if (learner === null) return;
@@ -364,10 +355,7 @@ export class EnsembleMember {
       election: {
         look: (zxid: Zxid, currentEpoch: Epoch) => {
           if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
-          const delayMs = this.#reconfiguration.kind === "observer" ? this.observed.delayMs() : 0;
-          this.#delayedLook = () => this.election?.look(zxid, currentEpoch);
-          if (delayMs === 0) this.#delayedLook();
-          else this.#options.timer(DELAYED_LOOK, delayMs);
+          (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(zxid, currentEpoch);
         },
         established: (epoch: Epoch) => this.election?.established(epoch),
       },
@@ -378,7 +366,13 @@ export class EnsembleMember {
         this.peer.send({ type: "ELECTED", leader });
       },
       outvoted: () => this.#peer.outvoted(),
-      charts: new ChartRunners(this.#options),
+      charts: new ChartRunners({
+        ...this.#options,
+        stepped: (chart, from, event, to, content) => {
+          this.#options.stepped(chart, from, event, to, content);
+          if (chart === "peer") this.observed.peerStepped(from, to);
+        },
+      }),
       parts: ROLE_PARTS,
       counters,
       report,

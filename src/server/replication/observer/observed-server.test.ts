@@ -1,24 +1,27 @@
 import { expect, test } from "vitest";
+import { PATIENCE_MS, SEARCH_EVERY_MS } from "../../../../spec/ensemble/observed-server.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../common/charts/chart-runners.ts";
 import type { Report } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
-import { ObservedServer, PATIENCE_MS, SEARCH_EVERY_MS } from "./observed-server.ts";
+import { ObservedServer } from "./observed-server.ts";
 
 function observer(reachable: number[], settings: { observerMasterPort?: number | null; random?: number } = {}) {
   const state = {
     reachable,
     nowMs: 0,
     answered: true,
-    phase: "" as "" | "waiting" | "accepted",
-    leader: null as number | null,
+    leader: null as ServerId | null,
+    lookedMs: -1,
     log: [] as string[],
     reports: [] as Report[],
   };
   const effects = {
     push: (effect: Effects[number]) => void state.log.push(`${effect.type} ${"socket" in effect ? effect.socket : ""}`),
   } as unknown as Effects;
+  const timers = new Map<string, number>();
   const observed = new ObservedServer({
     config: {
       serverId: 4 as ServerId,
@@ -30,15 +33,21 @@ function observer(reachable: number[], settings: { observerMasterPort?: number |
     },
     voters: () => [1, 2, 3] as ServerId[],
     reaches: (id) => state.reachable.includes(id),
-    observedLeader: () => state.leader as ServerId | null,
+    charts: new ChartRunners({
+      timer: (id, delayMs) => (delayMs === null ? timers.delete(id) : timers.set(id, state.nowMs + delayMs)),
+      unexpected: (_, at, event) => expect.unreachable(`${event} in ${at}`),
+      stepped: () => {},
+    }),
+    leader: () => state.leader,
+    look: () => {
+      state.lookedMs = state.nowMs;
+    },
     connect: (follower) => {
       state.log.push(`connect ${follower}`);
       return 70 + follower;
     },
     introduction: () => ({ acceptedEpoch: 1 as Epoch, configVersion: 0 }),
     effects: () => effects,
-    isWaiting: () => state.phase === "waiting",
-    isAccepted: () => state.phase === "accepted",
     report: (report) => void state.reports.push(report),
     clients: {
       pauseRequests: () => void state.log.push("pause"),
@@ -50,14 +59,43 @@ function observer(reachable: number[], settings: { observerMasterPort?: number |
     nowMs: () => state.nowMs,
     random: () => settings.random ?? 0,
   });
+  let peerState = "looking";
+  const enter = (to: string) => {
+    observed.peerStepped(peerState, to);
+    peerState = to;
+  };
+  const pass = (ms: number) => {
+    for (let i = 0; i < ms; i++) {
+      state.nowMs++;
+      for (const [id, atMs] of timers) if (atMs === state.nowMs) observed.chart.fire(id);
+    }
+  };
+  const connected = () => enter("observing.discovery.awaitingLeaderInfo");
   return {
     state,
     observed,
-    choose: (leader: number) => observed.choose(leader as ServerId),
+    pass,
+    connected,
+    endTurn: () => observed.chart.hot.TURN_ENDED?.(),
+    choose: (leader: number) => {
+      state.leader = leader as ServerId;
+      enter("observing.discovery.connecting");
+      return observed.choose(state.leader);
+    },
     accepted: () => {
-      state.phase = "accepted";
-      observed.progress();
-      state.phase = "";
+      connected();
+      enter("observing.synchronization.awaitingPlan");
+      enter("observing.broadcast");
+    },
+    /** Ends the role, and measures the time until the election starts. */
+    delayMs: () => {
+      const sinceMs = state.nowMs;
+      enter("looking");
+      observed.look(0 as Zxid, 0 as Epoch);
+      while (state.lookedMs < sinceMs) pass(1);
+      const { lookedMs } = state;
+      state.lookedMs = -1;
+      return lookedMs - sinceMs;
     },
   };
 }
@@ -74,64 +112,57 @@ test("followers take turns, and the leader is spared", () => {
 });
 
 test("the leader is used if no follower can be reached, or if all have refused for a while", () => {
-  const { state, observed, choose, accepted } = observer([3]);
+  const { state, choose, connected, accepted, pass } = observer([3]);
   expect(choose(3)).toBe(3);
   accepted();
   state.reachable = [1, 2, 3];
   expect(choose(3)).toBe(1);
-  state.nowMs += PATIENCE_MS + 1;
+  pass(PATIENCE_MS + 1);
   expect(choose(3)).toBe(3);
   accepted();
   expect(choose(3)).toBe(2);
-  state.nowMs += PATIENCE_MS + 1;
+  pass(PATIENCE_MS + 1);
   expect(choose(3)).toBe(3);
   // This leader fails before it serves.
-  state.phase = "waiting";
-  observed.progress();
+  connected();
   expect(choose(2)).toBe(1);
 });
 
 test("a server that accepts the connection and is silent is left for another one", () => {
-  const { state, observed, choose } = observer([1, 2, 3]);
+  const { state, choose, connected, pass } = observer([1, 2, 3]);
   expect(choose(3)).toBe(1);
-  state.phase = "waiting";
-  state.nowMs += 5000;
-  observed.tick();
+  connected();
+  pass(4999);
   expect(state.log).toEqual([]);
-  state.nowMs += 1;
-  observed.tick();
+  pass(1);
   expect(state.log).toEqual(["leave"]);
   expect(state.reports[0]?.message).toContain("server 1 does not serve observers on its observerMasterPort 2191");
   // The leader may wait for a quorum.
   expect(choose(3)).toBe(3);
-  state.nowMs += 10_000;
-  observed.tick();
+  connected();
+  pass(10_000);
   expect(state.log).toEqual(["leave"]);
 });
 
 test("an observer leaves the leader for a follower that accepts observers, once its clients are answered", () => {
-  const { state, observed, choose, accepted } = observer([3]);
+  const { state, observed, choose, accepted, pass, endTurn } = observer([3]);
   expect(choose(3)).toBe(3);
   accepted();
-  state.leader = 3;
-  observed.tick();
   expect(state.log).toEqual([]);
-  state.nowMs += SEARCH_EVERY_MS;
-  observed.tick();
-  observed.tick();
+  pass(SEARCH_EVERY_MS);
   expect(state.log.splice(0)).toEqual(["connect 1"]);
   state.answered = false;
-  observed.inquiry(71)?.connected();
+  observed.connected(71);
   expect(state.log.splice(0)).toEqual(["socket.write 71"]);
   const answer = leaderInfo();
-  observed.inquiry(71)?.data(answer.subarray(0, 10));
-  observed.progress();
+  observed.data(71, answer.subarray(0, 10));
+  endTurn();
   expect(state.log).toEqual([]);
-  observed.inquiry(71)?.data(answer.subarray(10));
-  observed.progress();
+  observed.data(71, answer.subarray(10));
+  endTurn();
   expect(state.log.splice(0)).toEqual(["socket.destroy 71", "pause"]);
   state.answered = true;
-  observed.progress();
+  endTurn();
   expect(state.log).toEqual(["leave"]);
   // Even if another follower is next in turn.
   state.reachable = [1, 2, 3];
@@ -139,30 +170,28 @@ test("an observer leaves the leader for a follower that accepts observers, once 
 });
 
 test("a port that another program uses is named, and tried more and more rarely", () => {
-  const { state, observed, choose, accepted } = observer([2, 3]);
+  const { state, observed, choose, accepted, pass } = observer([2, 3]);
   choose(2);
+  pass(PATIENCE_MS);
   choose(2);
   accepted();
-  state.leader = 2;
   const asked: number[] = [];
   const answers = [
-    () => observed.inquiry(73)?.data(Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n")),
-    () => observed.inquiry(73)?.closed(),
+    () => observed.data(73, Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n")),
+    () => observed.closed(73),
     () => {
-      state.nowMs += 5001;
-      observed.tick();
+      pass(5001);
     },
   ];
   while (answers.length > 0) {
-    state.nowMs += 1000;
-    observed.tick();
+    pass(1000);
     // The port of server 1 refuses connections, which is normal while that server is down.
-    observed.inquiry(71)?.closed();
-    if (observed.inquiry(73) === null) continue;
+    observed.closed(71);
+    if (!state.log.includes("connect 3")) continue;
     asked.push(state.nowMs);
-    observed.inquiry(73)?.connected();
+    observed.connected(73);
     answers.shift()?.();
-    expect(observed.inquiry(73)).toBeNull();
+    expect(state.log.splice(0).slice(-3)).toEqual(["connect 3", "socket.write 73", "socket.destroy 73"]);
   }
   expect(asked[1]! - asked[0]!).toBeGreaterThanOrEqual(10_000);
   expect(asked[2]! - asked[1]!).toBeGreaterThanOrEqual(20_000);
@@ -182,23 +211,23 @@ test("a port that another program uses is named, and tried more and more rarely"
 });
 
 test("the delays apply to an observer that has lost its leader, not to one that changes to a follower", () => {
-  const { state, observed, choose, accepted } = observer([1, 3], { random: 0.5 });
-  expect(observed.delayMs()).toBe(0);
+  const { state, observed, choose, accepted, pass, endTurn, delayMs } = observer([1, 3], { random: 0.5 });
+  expect(delayMs()).toBe(0);
   choose(3);
   accepted();
-  expect(observed.delayMs()).toBe(100);
+  expect(delayMs()).toBe(100);
   // As in Apache ZooKeeper, it connects to the first follower at once, and waits when all have refused.
   choose(3);
-  expect(observed.delayMs()).toBe(600);
+  expect(delayMs()).toBe(600);
+  state.reachable = [];
+  choose(3);
   accepted();
-  state.leader = 3;
-  state.nowMs += SEARCH_EVERY_MS;
-  observed.tick();
+  pass(SEARCH_EVERY_MS);
   for (const socket of [71, 72]) {
-    observed.inquiry(socket)?.connected();
-    observed.inquiry(socket)?.data(leaderInfo());
+    observed.connected(socket);
+    observed.data(socket, leaderInfo());
   }
-  observed.progress();
-  expect(observed.delayMs()).toBe(0);
-  expect(observer([1, 3], { observerMasterPort: null, random: 0.5 }).observed.delayMs()).toBe(500);
+  endTurn();
+  expect(delayMs()).toBe(0);
+  expect(observer([1, 3], { observerMasterPort: null, random: 0.5 }).delayMs()).toBe(500);
 });

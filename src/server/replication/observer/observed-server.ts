@@ -1,13 +1,21 @@
-/**
- * Chooses the server that an observer connects to, and when: with `observerMasterPort`, one of the followers, so that the
- * leader has fewer learners to serve; otherwise the leader (QuorumPeer.findLearnerMaster, Observer.java).
- */
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+/** Chooses the server that an observer connects to, and when; controlled by the observed-server chart. */
+import {
+  type ObservedServerEffect,
+  type ObservedServerEvent,
+  type ObservedServerHot,
+  observedServerMachine,
+  SEARCH_EVERY_MS,
+} from "../../../../spec/ensemble/observed-server.machine.ts";
+import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
+import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
+import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
+import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import { ANSWER_WITHIN_MS, MasterInquiry, type MasterInquiryOptions, SILENCE } from "./master-inquiry.ts";
+import { LeaderConnection } from "../leader-connection.ts";
+import { PacketLink } from "../packet-link.ts";
 
-export interface ObservedServerOptions extends Omit<MasterInquiryOptions, "ended"> {
+export interface ObservedServerOptions {
   readonly config: Pick<
     ServerConfig,
     | "serverId"
@@ -17,139 +25,178 @@ export interface ObservedServerOptions extends Omit<MasterInquiryOptions, "ended
     | "tickTimeMs"
     | "syncLimitTicks"
   >;
+  readonly charts: Charts;
   /** Sorted by id. */
   voters(): readonly ServerId[];
   /** Whether there is a connection to this voter's election port. After its restart, there is none until an election. */
   reaches(voter: ServerId): boolean;
-  /** The leader, if this server serves as its observer and has connected to it directly; otherwise null. */
-  observedLeader(): ServerId | null;
-  /** Whether the server that was chosen has accepted the connection, and not yet sent LEADERINFO. */
-  isWaiting(): boolean;
-  /** Whether that server has accepted this observer. */
-  isAccepted(): boolean;
+  leader(): ServerId | null;
+  /** Starts an election. */
+  look(zxid: Zxid, currentEpoch: Epoch): void;
+  /** Opens a connection to a follower's `observerMasterPort`; null if its address is unknown. */
+  connect(follower: ServerId): number | null;
+  /** What an observer tells about itself. */
+  introduction(): { readonly acceptedEpoch: Epoch; readonly configVersion: number };
   readonly clients: {
     pauseRequests(): void;
     readonly answered: boolean;
   };
-  /** Ends the connection to the leader; `choose` is called next. */
+  /** Ends the connection to the master. */
   leave(reason: string): void;
   readonly report: Reporter;
+  effects(): Effects;
+  nowMs(): number;
   /** From 0 to 1, exclusive. */
   random(): number;
 }
 
-/**
- * A follower accepts observers as soon as it serves, which is a moment after its leader was elected. If all refuse for so
- * long, the leader is used: the port may not be configured there. Apache's observers try the followers forever.
- */
-export const PATIENCE_MS = 1000;
-/** While an observer learns from the leader, it looks for a follower that accepts observers so often. */
-export const SEARCH_EVERY_MS = 5000;
 /** If another program uses a follower's port, the time until the next attempt doubles up to this. */
 const MOST_BETWEEN_MS = 600_000;
+/** The part of a wrong answer that is reported. */
+const MOST_REPORTED_BYTES = 60;
+
+interface ObservedFunctions {
+  TURN_ENDED(): void;
+}
 
 export class ObservedServer {
+  /** Starts when this server first needs it, so never on a voter. */
+  readonly chart: RunningChart<typeof observedServerMachine, ObservedFunctions>;
   readonly #options: ObservedServerOptions;
-  /** When the first follower was tried in vain; null if the last attempt succeeded. */
-  #soughtMs: number | null = null;
   /** Each observer starts with another follower. */
   #turn: number;
-  #hasObserved = false;
-  /** The server that was chosen last and has not accepted this observer yet. */
-  #tried: { readonly id: ServerId; readonly isLeader: boolean; readonly sinceMs: number } | null = null;
-  /** A follower that is asked whether it accepts observers. */
-  #inquiry: MasterInquiry | null = null;
   /** Followers whose port did not answer as an observer master does. */
   readonly #avoided = new Map<ServerId, { readonly forMs: number; readonly untilMs: number }>();
-  #searchAtMs = 0;
-  /** The follower to which this observer will change as soon as its clients' writes are answered. */
-  #next: { readonly follower: ServerId; readonly latestMs: number } | null = null;
-  /** The follower for which this observer has left the leader, until it connects; otherwise null. */
-  changesTo: ServerId | null = null;
+  /** The connection that asks a follower whether it accepts observers, and the beginning of the answer. */
+  #inquiry: { readonly follower: ServerId; readonly connection: LeaderConnection } | null = null;
+  #answer = "";
 
   constructor(options: ObservedServerOptions) {
+    const { config, charts, clients } = options;
+    const usesFollowers = config.observerMasterPort !== null;
     this.#options = options;
-    this.#turn = options.config.observerMasterPort === null ? 0 : Math.floor(options.random() * 2 ** 16);
-  }
-
-  /**
-   * How long this observer waits, in ms, before it looks for a leader. The times are random, so that many observers do
-   * not burden the voters all at once.
-   */
-  delayMs(): number {
-    const { config, random } = this.#options;
-    if (this.changesTo !== null) return 0;
-    const connects = config.observerMasterPort === null || this.#soughtMs !== null;
-    const mostMs = this.#hasObserved ? config.observerElectionDelayMs : 0;
-    return Math.floor(random() * mostMs) + (connects ? Math.floor(random() * config.observerReconnectDelayMs) : 0);
-  }
-
-  /** Called for each attempt to connect; the followers take turns. */
-  choose(leader: ServerId): ServerId {
-    const id = this.#choice(leader);
-    this.#tried = { id, isLeader: id === leader, sinceMs: this.#options.nowMs() };
-    return id;
-  }
-
-  #choice(leader: ServerId): ServerId {
-    if (this.#options.config.observerMasterPort === null) return leader;
-    const next = this.changesTo;
-    this.#next = null;
-    this.changesTo = null;
-    if (next !== null && next !== leader) return next;
-    const followers = this.#followers(leader).filter((id) => this.#options.reaches(id));
-    const nowMs = this.#options.nowMs();
-    this.#soughtMs ??= nowMs;
-    if (followers.length === 0 || nowMs - this.#soughtMs > PATIENCE_MS) return leader;
-    return followers[this.#turn++ % followers.length] as ServerId;
-  }
-
-  /** All except those that are avoided at present. */
-  #followers(leader: ServerId): ServerId[] {
-    const nowMs = this.#options.nowMs();
-    return this.#options.voters().filter((id) => id !== leader && nowMs >= (this.#avoided.get(id)?.untilMs ?? 0));
-  }
-
-  #accepted({ id, isLeader }: { readonly id: ServerId; readonly isLeader: boolean }): void {
-    this.#tried = null;
-    this.#soughtMs = null;
-    this.#hasObserved = true;
-    this.#next = null;
-    this.#searchAtMs = this.#options.nowMs() + SEARCH_EVERY_MS;
-    if (!isLeader) this.#avoided.delete(id);
-  }
-
-  // --- from the leader back to a follower
-
-  /** Called every half tick. */
-  tick(): void {
-    const { config, observedLeader, isWaiting, leave, nowMs } = this.#options;
-    const tried = this.#tried;
-    if (tried !== null && !tried.isLeader && isWaiting() && nowMs() - tried.sinceMs > ANSWER_WITHIN_MS) {
-      this.#avoid(tried.id, SILENCE);
-      leave(`server ${tried.id} does not answer`);
-    }
-    this.#inquiry?.tick();
-    const leader = config.observerMasterPort === null || this.#next !== null ? null : observedLeader();
-    if (leader === null || this.#inquiry !== null || nowMs() < this.#searchAtMs) return;
-    this.#searchAtMs = nowMs() + SEARCH_EVERY_MS;
-    const followers = this.#followers(leader);
-    if (followers.length === 0) return;
-    const follower = followers[this.#turn++ % followers.length] as ServerId;
-    const inquiry = new MasterInquiry(follower, {
-      ...this.#options,
-      ended: (outcome) => {
-        this.#inquiry = null;
-        if (outcome === true) this.#changeTo(follower);
-        else if (outcome !== null) this.#avoid(follower, outcome);
-      },
+    this.#turn = usesFollowers ? Math.floor(options.random() * 2 ** 16) : 0;
+    this.chart = charts.run(observedServerMachine, {
+      name: "observed",
+      input: () => ({ usesFollowers, syncLimitMs: config.syncLimitTicks * config.tickTimeMs }),
+      perform: (effect: ObservedServerEffect) => this.#perform(effect),
+      handlers: (): HandlersOf<ObservedServerHot, ObservedFunctions> => ({
+        "clients.check": () => clients.answered && this.#send({ type: "CLIENTS_ANSWERED" }),
+      }),
     });
-    if (inquiry.socket !== null) this.#inquiry = inquiry;
   }
 
-  /** The inquiry that uses this socket, or null. */
-  inquiry(socket: number): MasterInquiry | null {
-    return this.#inquiry?.socket === socket ? this.#inquiry : null;
+  /** The follower for which this observer has left the leader, until it connects; otherwise null. */
+  get changesTo(): ServerId | null {
+    return this.chart.matches("changing") ? this.chart.context.follower : null;
+  }
+
+  /** Starts an election, at once or after a random time. */
+  look(zxid: Zxid, currentEpoch: Epoch): void {
+    const { config, random } = this.#options;
+    const connects = config.observerMasterPort === null || this.chart.matches("seeking");
+    const mostMs = this.#started.context.hasObserved ? config.observerElectionDelayMs : 0;
+    const delayMs =
+      Math.floor(random() * mostMs) + (connects ? Math.floor(random() * config.observerReconnectDelayMs) : 0);
+    this.#send({ type: "LEADERLESS", look: { zxid, currentEpoch, delayMs } });
+  }
+
+  /** Called for each attempt to connect. */
+  choose(leader: ServerId): ServerId {
+    const { usesFollowers, impatient } = this.#started.context;
+    let follower = this.changesTo === leader ? null : this.changesTo;
+    if (usesFollowers && !impatient)
+      follower ??= this.#nextFollower((id) => id !== leader && this.#options.reaches(id));
+    this.#send({ type: "CHOSEN", follower });
+    return follower ?? leader;
+  }
+
+  /** Called for each step of the peer chart. */
+  peerStepped(from: string, to: string): void {
+    const type = progressIn(to);
+    if (type !== progressIn(from)) this.#send({ type });
+  }
+
+  // --- sockets that are not the master's
+
+  connected(socket: number): void {
+    if (this.#inquiry?.connection.link.socket !== socket) return;
+    this.#send({ type: "INQUIRY_CONNECTED", follower: this.#inquiry.follower });
+  }
+
+  /** `chunk` is valid only during this call. */
+  data(socket: number, chunk: Buffer): void {
+    if (this.#inquiry?.connection.link.socket !== socket) return;
+    this.#answer += chunk.toString("latin1", 0, MOST_REPORTED_BYTES - this.#answer.length);
+    this.#inquiry.connection.data(chunk);
+  }
+
+  closed(socket: number): void {
+    if (this.#inquiry?.connection.link.socket === socket) this.#send({ type: "INQUIRY_CLOSED" });
+  }
+
+  get #started(): ObservedServer["chart"] {
+    if (this.chart.state === "") this.chart.start();
+    return this.chart;
+  }
+
+  #send(event: ObservedServerEvent): void {
+    this.#started.send(event);
+  }
+
+  /** The followers take turns, except those that are avoided at present. */
+  #nextFollower(fits: (voter: ServerId) => boolean): ServerId | null {
+    const { voters, nowMs } = this.#options;
+    const followers = voters().filter((id) => fits(id) && nowMs() >= (this.#avoided.get(id)?.untilMs ?? 0));
+    return followers.length === 0 ? null : (followers[this.#turn++ % followers.length] as ServerId);
+  }
+
+  #perform(effect: ObservedServerEffect): void {
+    const options = this.#options;
+    const { look } = this.chart.context;
+    const follower = this.chart.context.follower as ServerId;
+    const connection = this.#inquiry?.connection;
+    switch (effect.type) {
+      case "election.look":
+        if (look !== null) options.look(look.zxid, look.currentEpoch);
+        return;
+      case "inquiry.open":
+        return this.#ask();
+      case "inquiry.introduce": {
+        const { acceptedEpoch, configVersion } = options.introduction();
+        connection?.introduce("OBSERVERINFO", acceptedEpoch, configVersion);
+        return void connection?.link.flush(options.effects());
+      }
+      case "inquiry.close":
+        if (connection !== undefined)
+          options.effects().push({ type: "socket.destroy", socket: connection.link.socket });
+        this.#inquiry = null;
+        return connection?.detach();
+      case "follower.avoid":
+        return this.#avoid(follower, (this.chart.matches("atLeader") && this.#answer) || effect.answer);
+      case "follower.trust":
+        return void this.#avoided.delete(follower);
+      case "clients.pause":
+        return options.clients.pauseRequests();
+      case "master.leave":
+        return options.leave(`server ${follower} ${effect.because}`);
+    }
+  }
+
+  #ask(): void {
+    const { config, leader, connect, nowMs } = this.#options;
+    const follower = this.#nextFollower((id) => id !== leader());
+    const socket = follower === null ? null : connect(follower);
+    if (follower === null || socket === null) return this.#send({ type: "INQUIRY_CLOSED" });
+    const connection = new LeaderConnection(new PacketLink(socket, nowMs()), {
+      self: config.serverId,
+      event: ({ type }) => this.#send({ type: type === "LEADERINFO" ? "INQUIRY_ACCEPTED" : "INQUIRY_REFUSED" }),
+      leadersConfiguration: () => {},
+      hot: () => this.#send({ type: "INQUIRY_REFUSED" }),
+      nowMs,
+    });
+    this.#inquiry = { follower, connection };
+    this.#answer = "";
   }
 
   #avoid(follower: ServerId, answer: string): void {
@@ -162,26 +209,11 @@ export class ObservedServer {
       data: { answer, nextAttemptInMs: forMs },
     });
   }
+}
 
-  #changeTo(follower: ServerId): void {
-    const { config, clients, observedLeader, nowMs } = this.#options;
-    if (observedLeader() === null) return;
-    // The leader continues, so a write that it has not answered could not be sent again: it would happen twice.
-    clients.pauseRequests();
-    this.#next = { follower, latestMs: nowMs() + config.syncLimitTicks * config.tickTimeMs };
-  }
-
-  /** Called at the end of each turn. */
-  progress(): void {
-    const tried = this.#tried;
-    if (tried !== null && this.#options.isAccepted()) this.#accepted(tried);
-    // If this leader fails before it serves, the followers of the next one get the same time again.
-    else if (tried?.isLeader === true && this.#options.isWaiting()) this.#soughtMs = null;
-    if (this.#next === null) return;
-    const { clients, observedLeader, leave, nowMs } = this.#options;
-    const { follower, latestMs } = this.#next;
-    if (observedLeader() === null || (!clients.answered && nowMs() <= latestMs)) return;
-    this.changesTo = follower;
-    leave(`server ${follower} accepts observers again`);
-  }
+/** How far an observer has come with its master in a state of the peer chart. */
+function progressIn(state: string): "MASTER_CONNECTED" | "MASTER_ACCEPTED" | "OBSERVING" | "MASTER_LOST" {
+  if (!state.startsWith("observing.") || /\.(connecting|retrying)$/.test(state)) return "MASTER_LOST";
+  if (state === "observing.discovery.awaitingLeaderInfo") return "MASTER_CONNECTED";
+  return state === "observing.broadcast" ? "OBSERVING" : "MASTER_ACCEPTED";
 }

@@ -1,0 +1,158 @@
+/** The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets and timers. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { ObservedServerEvent } from "../../../../spec/ensemble/observed-server.machine.ts";
+import { type Epoch, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
+import type { Effect, Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+import { PacketType, writeQuorumPacket } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { ObservedServer } from "../../../../src/server/replication/observer/observed-server.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+export const OBSERVED_SYNC_LIMIT_MS = 10_000;
+
+const FOLLOWER = 1 as ServerId;
+const LEADER = 2 as ServerId;
+const SOCKET = 8;
+const HISTORY = { zxid: makeZxid(1, 3), currentEpoch: 1 as Epoch };
+/** Half of each of the two settings, which is what the rig's random number yields. */
+const ELECTION_DELAY_MS = 100;
+const RECONNECT_DELAY_MS = 500;
+const DELAYS_MS = [0, ELECTION_DELAY_MS, RECONNECT_DELAY_MS, ELECTION_DELAY_MS + RECONNECT_DELAY_MS];
+
+const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
+  LEADERLESS: DELAYS_MS.map((delayMs) => ({ look: { ...HISTORY, delayMs } })),
+  CHOSEN: [{ follower: FOLLOWER }, { follower: null }],
+  INQUIRY_CONNECTED: [{ follower: FOLLOWER }],
+};
+
+/** For each event, a step of the peer chart that causes it. */
+const PEER_STEPS = {
+  MASTER_CONNECTED: ["observing.discovery.connecting", "observing.discovery.awaitingLeaderInfo"],
+  MASTER_ACCEPTED: ["observing.discovery.awaitingLeaderInfo", "observing.synchronization.awaitingPlan"],
+  OBSERVING: ["observing.synchronization.awaitingUpToDate", "observing.broadcast"],
+  MASTER_LOST: ["observing.broadcast", "settling"],
+} as const;
+
+export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+
+export class ObservedServerRig extends RecordingRig {
+  readonly timers = "observed";
+  readonly #observed: ObservedServer;
+  readonly #clients = { answered: false, pauseRequests: () => void this.outputs.push("out pause") };
+  #reachable = true;
+  #random = 0;
+  #nowMs = 0;
+
+  constructor(usesFollowers: boolean) {
+    super();
+    const out = (text: string): void => void this.outputs.push(`out ${text}`);
+    this.#observed = new ObservedServer({
+      config: {
+        serverId: 4 as ServerId,
+        observerMasterPort: usesFollowers ? 2191 : null,
+        observerElectionDelayMs: 2 * ELECTION_DELAY_MS,
+        observerReconnectDelayMs: 2 * RECONNECT_DELAY_MS,
+        tickTimeMs: OBSERVED_SYNC_LIMIT_MS / 5,
+        syncLimitTicks: 5,
+      },
+      charts: new ChartRunners({
+        timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+        unexpected: (_, state, event) => out(`unexpected ${event} in ${state}`),
+        stepped: (_, from, event, to) => from !== "" && this.steps.push({ event, to }),
+      }),
+      voters: () => [FOLLOWER, LEADER],
+      reaches: () => this.#reachable,
+      leader: () => LEADER,
+      look: (zxid, currentEpoch) => out(`look ${zxid} ${currentEpoch}`),
+      connect: (follower) => {
+        out(`connect ${follower}`);
+        return SOCKET;
+      },
+      introduction: () => ({ acceptedEpoch: HISTORY.currentEpoch, configVersion: 0 }),
+      clients: this.#clients,
+      leave: (reason) => out(`leave ${reason}`),
+      report: ({ message }) => out(message.split(" on its")[0] as string),
+      effects: () => ({ push: ({ type }: Effect) => out(type) }) as unknown as Effects,
+      nowMs: () => this.#nowMs,
+      random: () => this.#random,
+    });
+  }
+
+  cause(event: EventObject, chart: Reference): string | null {
+    // No follower is avoided any longer; observed-server.test.ts checks those times.
+    this.#nowMs += 1_000_000;
+    if (event.type.startsWith("xstate.after.")) {
+      this.#observed.chart.fire(`observed:${event.type}`);
+      return this.steps.length === 0 ? "the timer has fired already" : null;
+    }
+    const obstacle = obstacleTo(event as ObservedServerEvent, chart);
+    if (obstacle === null) this.#cause(event as ObservedServerEvent, chart);
+    return obstacle;
+  }
+
+  #cause(event: ObservedServerEvent, { state, context }: Reference): void {
+    const observed = this.#observed;
+    const { usesFollowers, impatient } = context;
+    switch (event.type) {
+      case "LEADERLESS":
+        this.#random = event.look.delayMs === 0 ? 0 : 0.5;
+        return observed.look(HISTORY.zxid, HISTORY.currentEpoch);
+      case "CHOSEN": {
+        // The follower that has answered is chosen even without a connection to its election port.
+        this.#reachable = state !== "changing" && (event.follower !== null || !usesFollowers || impatient === true);
+        const leader = state === "changing" && event.follower === null ? FOLLOWER : LEADER;
+        const chosen = observed.choose(leader);
+        if (chosen !== (event.follower ?? leader)) this.outputs.push(`out chose ${chosen}`);
+        return;
+      }
+      case "MASTER_CONNECTED":
+      case "MASTER_ACCEPTED":
+      case "OBSERVING":
+      case "MASTER_LOST": {
+        const [from, to] = PEER_STEPS[event.type];
+        return observed.peerStepped(from, to);
+      }
+      case "INQUIRY_CONNECTED":
+        return observed.connected(SOCKET);
+      case "INQUIRY_ACCEPTED":
+      case "INQUIRY_REFUSED": {
+        const writer = new JuteWriter(64);
+        const type = event.type === "INQUIRY_ACCEPTED" ? PacketType.LEADERINFO : PacketType.PING;
+        writeQuorumPacket(writer, type, makeZxid(1, 0), Buffer.alloc(4), null);
+        return observed.data(SOCKET, writer.take());
+      }
+      case "INQUIRY_CLOSED":
+        return observed.closed(SOCKET);
+      case "TURN_ENDED":
+      case "CLIENTS_ANSWERED":
+        this.#clients.answered = event.type === "CLIENTS_ANSWERED";
+        observed.chart.hot.TURN_ENDED?.();
+    }
+  }
+
+  expected(effect: ChartEffect): readonly string[] {
+    const outputs: Readonly<Record<string, string>> = {
+      "election.look": `look ${HISTORY.zxid} ${HISTORY.currentEpoch}`,
+      "inquiry.open": `connect ${FOLLOWER}`,
+      "inquiry.introduce": "socket.write",
+      "inquiry.close": "socket.destroy",
+      "follower.avoid": `server ${FOLLOWER} does not serve observers`,
+      "clients.pause": "pause",
+      "master.leave": `leave server ${FOLLOWER} ${effect["because"]}`,
+    };
+    return effect.type === "follower.trust" ? [] : [`out ${outputs[effect.type]}`];
+  }
+}
+
+function obstacleTo(event: ObservedServerEvent, { state, context }: Reference): string | null {
+  const { usesFollowers, hasObserved, impatient } = context;
+  if (event.type === "CHOSEN" && event.follower !== null && (!usesFollowers || impatient))
+    return "only the leader is tried";
+  if (event.type !== "LEADERLESS") return null;
+  const connects = !usesFollowers || state.startsWith("seeking");
+  const delayMs = (hasObserved ? ELECTION_DELAY_MS : 0) + (connects ? RECONNECT_DELAY_MS : 0);
+  return [0, delayMs].includes(event.look.delayMs) ? null : "another delay applies";
+}
