@@ -19,7 +19,7 @@ export const SEARCH_EVERY_MS = 5000;
 /** A follower answers at once, unless its machine is overloaded; another program may be silent. */
 const ANSWER_WITHIN_MS = 5000;
 
-export interface ObservedServerInput {
+interface ObservedServerInput {
   readonly usesFollowers: boolean;
   readonly syncLimitMs: number;
 }
