@@ -55,6 +55,20 @@ test("a server joins, the leader leaves, and after a restart all servers have th
   expect(world.complaints()).toEqual([]);
 });
 
+test("joiners that list themselves as observers can be made voters as soon as they serve", async () => {
+  const world = new World({ seed: 2, servers: 2, observers: 2, listed: 2, ...OPTIONS, tickTimeMs: 2000 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
+  const zk = clientOf(world, 1);
+  await world.get(zk.create("/a", "1"));
+  for (const id of [3, 4]) world.server(id).start();
+  expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
+  await world.get(zk.reconfig({ joining: [member(3), member(4)] }));
+  await world.run(100);
+  for (const id of [1, 2, 3, 4]) expect(votersOf(world, id)).toEqual([1, 2, 3, 4]);
+  expect(world.complaints()).toEqual([]);
+});
+
 test("an observer that is removed and added again becomes a voter, as Kubernetes operators do it", async () => {
   const world = await startWorld(3, 4);
   const zk = clientOf(world, 1);

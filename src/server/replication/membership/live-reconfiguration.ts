@@ -205,6 +205,9 @@ export class LiveReconfiguration {
     if (!this.#enabled) return;
     this.#writeConfigNode();
     this.#notifyHost();
+    // The leader's configuration may give a joining server another role. It must not serve in the old one: whoever sees
+    // it serve may make it a voter, and an observer does not count for the new quorum.
+    this.changeRole();
   }
 
   tick(): void {
