@@ -265,11 +265,6 @@ export const electionMachine = setup({
             ],
           },
           {
-            guard: "completesQuorum",
-            target: ".weighing",
-            actions: assign(({ context, event }) => ({ ballots: afterVote(context, event).ballots })),
-          },
-          {
             guard: "missedOurVote",
             description: "The sender started its election after our vote had arrived: repeat the vote.",
             actions: [
@@ -279,6 +274,11 @@ export const electionMachine = setup({
               }),
               answer(false),
             ],
+          },
+          {
+            guard: "completesQuorum",
+            target: ".weighing",
+            actions: assign(({ context, event }) => ({ ballots: afterVote(context, event).ballots })),
           },
           {
             guard: "looking",

@@ -83,6 +83,18 @@ test("a voter that had finished its election when our vote arrived, and now look
   expect(two.said()).toEqual([]);
 });
 
+test("a voter that missed our vote receives it once more, even if that vote has a quorum without it", () => {
+  const three = election({ self: 3 });
+  three.look();
+  three.hear(1, vote(1, 1));
+  three.hear(2, vote(3, 0, 0), "FOLLOWING");
+  three.asked();
+  three.hear(2, vote(2));
+  expect(three.said()).toEqual([{ type: "notification.answer", to: 2, vote: vote(1, 1), settled: false }]);
+  three.hear(2, vote(1, 1));
+  expect(three.chart.matches("settled")).toBe(true);
+});
+
 test("a server whose vote has a quorum waits a moment for a better vote", () => {
   const one = election();
   one.look();
