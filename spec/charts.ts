@@ -8,6 +8,7 @@ import type { AnyStateMachine } from "xstate";
 import { clientConnectionMachine } from "./connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "./connection/server-connection.machine.ts";
 import { electionMachine } from "./election/election.machine.ts";
+import { leadershipTransferMachine } from "./ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "./ensemble/learner-handler.machine.ts";
 import { loginMachine } from "./ensemble/login.machine.ts";
 import { observedServerMachine } from "./ensemble/observed-server.machine.ts";
@@ -22,6 +23,7 @@ import {
   RECOVERY_EVENTS,
   SERVER_CONNECTION_EVENTS,
   SESSION_EVENTS,
+  TRANSFER_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
@@ -73,6 +75,12 @@ export const charts: readonly Chart[] = [
     title: "The login between two servers; one at each end of a connection, if logins are enabled.",
     machine: loginMachine,
     sources: LOGIN_EVENTS,
+  },
+  {
+    role: "Ensemble",
+    title: "How a leader passes the leadership on, and how a server stops; one per server.",
+    machine: leadershipTransferMachine,
+    sources: TRANSFER_EVENTS,
   },
   {
     role: "Sessions",

@@ -5,6 +5,7 @@
 import type { ClientConnectionEvent } from "./connection/client-connection.machine.ts";
 import type { ServerConnectionEvent } from "./connection/server-connection.machine.ts";
 import type { ElectionEvent } from "./election/counting.ts";
+import type { TransferEvent } from "./ensemble/leadership-transfer.machine.ts";
 import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts";
 import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
@@ -124,6 +125,21 @@ export const LOGIN_EVENTS: Sources<LoginEvent> = {
   SUCCESS: "wire",
   REFUSAL: "wire",
   OTHER_BYTES: "wire",
+};
+
+export const TRANSFER_EVENTS: Sources<TransferEvent> = {
+  TRANSFER_ORDERED: "inside",
+  ALL_COMMITTED: "inside",
+  COUNTER_EXHAUSTED: "inside",
+  SUCCESSOR_ACKED: "wire",
+  SUCCESSOR_VOTED: "wire",
+  SUCCESSOR_LOST: "wire",
+  LEADERSHIP_LOST: "inside",
+  ELECTION_BEGUN: "inside",
+  LEADER_FOUND: "inside",
+  STOP: "inside",
+  QUORUM_UNREACHABLE: "wire",
+  CLIENTS_DISCONNECTED: "wire",
 };
 
 export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {

@@ -61,7 +61,7 @@ function order(leader: SimServer, successor: number): void {
 }
 
 /** The reason why the last order was refused. */
-const refusalOf = ({ server }: SimServer): string | null | undefined => server?.member.lastTransfer?.refusal;
+const refusalOf = ({ server }: SimServer): string | null | undefined => server?.view.leadershipTransfer().refusal;
 
 test("each server becomes the leader in turn, and no client of any server notices", async () => {
   const recorder = new TraceRecorder();
@@ -151,6 +151,71 @@ test.each([
   },
 );
 
+test.each([3, 5])(
+  "a successor that is slow to begin the election wins it all the same: %i servers",
+  async (servers) => {
+    const load = await loaded({ seed: 2, servers });
+    const { world } = load;
+    const leader = world.leader()!;
+    const successor = world.servers.find((server) => server !== leader)!;
+    order(leader, successor.id);
+    expect(
+      await world.until(() => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined, 100),
+    ).toBe(true);
+    // Longer than the others wait for a better vote. An Apache server may need as long to end its role.
+    successor.pause();
+    await world.run(300);
+    successor.resume();
+    await world.run(100);
+    expect({ leads: world.leader()?.id, serving: world.serving().length }).toEqual({
+      leads: successor.id,
+      serving: servers,
+    });
+    await load.stop();
+    expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
+  },
+);
+
+test("a successor that does not begin the election is refused in time, and the epoch continues", async () => {
+  const recorder = new TraceRecorder();
+  const load = await loaded({ seed: 2, traced: recorder.traced });
+  const { world } = load;
+  const leader = world.leader()!;
+  const successor = world.servers.find((server) => server !== leader)!;
+  order(leader, successor.id);
+  expect(await world.until(() => leader.server?.transfer.chart.state.includes("awaitingVote") === true, 100)).toBe(
+    true,
+  );
+  successor.pause();
+  await world.run(520);
+  expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
+  successor.resume();
+  await world.run(100);
+  expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([1, 1, 1]);
+  await load.stop();
+  expect({ violations: load.violations, lost: load.lost.filter((name) => name !== successor.name) }).toEqual({
+    violations: [],
+    lost: [],
+  });
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test("the old leader counts the successor's first vote, which arrives while it still leads", async () => {
+  const world = new World({ seed: 1, servers: 3 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const successor = world.servers.find((server) => server !== leader)!;
+  const { member } = leader.server!;
+  order(leader, successor.id);
+  expect(await world.until(() => !member.peer.matches("leading"), 100)).toBe(true);
+  // An Apache server sends its vote only once in 200 ms.
+  world.network.cut(successor.name, leader.name);
+  await world.run(20);
+  expect(member.election?.chart.context.proposal.leader).toBe(successor.id);
+  expect(member.election?.chart.context.ballots[successor.id]?.vote.leader).toBe(successor.id);
+});
+
 test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {
   const load = await loaded({ seed: 3 });
   const { world } = load;
@@ -165,7 +230,9 @@ test("a leader that is stopped transfers the leadership first: no client of anot
     expect(load.answered).toBeGreaterThan(before + 5);
     expect(load.lost.filter((name) => name !== leader.name)).toEqual([]);
     leader.start();
-    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+    // The next round counts the writes of these clients too.
+    expect(await world.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(true);
+    expect(world.serving().length).toBe(3);
   }
   load.lost.length = 0;
   await load.stop();

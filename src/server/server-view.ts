@@ -15,6 +15,7 @@ import type {
   WatchesView,
 } from "./admin/view.ts";
 import { Authentication } from "./auth/authentication.ts";
+import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ClientService } from "./requests/client-service.ts";
@@ -27,6 +28,7 @@ interface Server extends Pick<ServerView, "config"> {
   readonly database: Database;
   readonly service: ClientService;
   readonly member: EnsembleMember;
+  readonly transfer: LeadershipTransfer;
   readonly storage: Storage;
   readonly trace: ChartTrace;
   readonly messages: MessageLog;
@@ -94,6 +96,7 @@ function viewOf(
       server.trace.watchers.add(stepped);
       const charts = [
         { name: "peer", chart: peer },
+        { name: "transfer", chart: server.transfer.chart },
         ...(member.election === null ? [] : [{ name: "election", chart: member.election.chart }]),
         ...(member.learnerMaster?.charts() ?? []),
       ];
@@ -130,7 +133,7 @@ function viewOf(
     members: () => (config.standalone ? [] : member.membership.current.servers),
     unreachable: () => member.unreachable(),
     leaderId: () => (member.leaderRole?.primary == null ? peer.context.leader : config.serverId),
-    leadershipTransfer: () => member.lastTransfer,
+    leadershipTransfer: () => ({ ...server.transfer.chart.context, isUnderWay: server.transfer.isUnderWay }),
     clientAddress: () => member.ports.clientAddress,
     traceMask,
     observedServerId: () => (peer.matches("observing") ? member.learnsFrom : null),

@@ -7,6 +7,7 @@
  */
 
 import { assert } from "../common/assert.ts";
+import { ChartRunners } from "../common/charts/chart-runners.ts";
 import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Report, Reporter } from "../common/io/environment.ts";
@@ -18,7 +19,7 @@ import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
 import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";
-import { GracefulShutdown } from "./graceful-shutdown.ts";
+import { LeadershipTransfer } from "./leadership-transfer.ts";
 import { Storage } from "./persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageConfig, traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
@@ -66,6 +67,7 @@ export class Server implements OperatedServer {
   readonly database: Database;
   readonly service: ClientService;
   readonly member: EnsembleMember;
+  readonly transfer: LeadershipTransfer;
   readonly replica: Replica;
   readonly storage: Storage;
   readonly trace: ChartTrace;
@@ -80,8 +82,6 @@ export class Server implements OperatedServer {
   readonly #owners = new Map<SocketId, SocketOwner>();
   #effects: Effects = [];
   #nextSocket = 2;
-  #stopping = false;
-  #shutdown: GracefulShutdown | null = null;
   /** When the timer for member.tick fired; null if it did not fire in this turn. */
   #tickedMs: number | null = null;
   #rotateAtMs = 0;
@@ -147,29 +147,36 @@ export class Server implements OperatedServer {
       environment,
       tracer,
     });
+    const timer = (id: string, delayMs: number | null): void => {
+      this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
+    };
+    const unexpected = (chart: string, state: string, event: string): void => {
+      this.counters.unexpectedEvents++;
+      tracer?.unexpected(chart, state, event);
+      report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
+    };
+    const charts = new ChartRunners({ timer, unexpected, stepped });
+    const shared = { config, service: this.service, environment, report, effects: () => this.#effects };
     this.member = new EnsembleMember({
-      config,
+      ...shared,
       storage: this.storage,
       replica: this.replica,
-      service: this.service,
-      environment,
       counters: this.counters,
-      report,
-      effects: () => this.#effects,
-      timer: (id, delayMs) => {
-        this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
-      },
+      timer,
       newSocket: (owner) => this.#newSocket(owner),
       configurationHistory: options.configurationHistory,
       membershipChanged: options.membershipChanged ?? (() => {}),
-      unexpected: (chart, state, event) => {
-        this.counters.unexpectedEvents++;
-        tracer?.unexpected(chart, state, event);
-        report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
-      },
+      voted: (from, deliver) => this.transfer.voted(from, deliver),
+      unexpected,
       stepped,
       tracer,
       messages: this.messages,
+    });
+    this.transfer = new LeadershipTransfer({
+      ...shared,
+      charts,
+      member: this.member,
+      stop: () => this.#stop(this.#effects),
     });
     this.storage.listener = this.member.storageListener;
     const { view, acts } = operatedServer(this, options);
@@ -189,7 +196,6 @@ export class Server implements OperatedServer {
         return;
       }
       case "TURN_ENDED":
-        if (this.#shutdown?.progress(this.#clock.monotonicMs(), effects)) return this.#stop(effects);
         return this.#endTurn(effects);
       case "DISK_DONE":
         if (this.#tracer !== null) this.#tracer.answered(input.id);
@@ -228,9 +234,9 @@ export class Server implements OperatedServer {
         if (this.view.mode() !== null) this.storage.snapshot("count");
         return;
       case "TRANSFER_ORDERED":
-        return this.member.transferLeadership(input.successor);
+        return this.transfer.order(input.successor);
       case "STOP":
-        return this.#leave(effects);
+        return this.transfer.stop();
     }
   }
 
@@ -248,6 +254,7 @@ export class Server implements OperatedServer {
     this.member.ports.open("client");
     if (secureClientPort !== null)
       effects.push({ type: "listen", port: "secureClient", host: secureClientPortAddress, number: secureClientPort });
+    this.transfer.chart.start();
     this.member.start();
     this.#audit?.server("serverStart", "success");
   }
@@ -255,6 +262,7 @@ export class Server implements OperatedServer {
   #endTurn(effects: Effects): void {
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
     this.service.flush(effects);
+    this.transfer.progress();
     // Proposals are sent to learners before they are passed to this server's disk, so that all disks write at the same
     // time.
     if (this.member.election !== null) this.member.flush(effects);
@@ -297,7 +305,7 @@ export class Server implements OperatedServer {
       case LEASE_CHECK:
         return;
       default:
-        return this.member.fire(id);
+        return id.startsWith("transfer:") ? this.transfer.chart.fire(id) : this.member.fire(id);
     }
   }
 
@@ -327,18 +335,8 @@ export class Server implements OperatedServer {
     return this.config.servers.find((server) => server.id === this.config.serverId)?.electionPort;
   }
 
-  /** A leader first transfers the leadership, unless it is told to stop again. */
-  #leave(effects: Effects): void {
-    const isFirst = this.#shutdown === null && !this.#stopping;
-    this.#shutdown = isFirst ? GracefulShutdown.begin(this.member, this.service, this.#clock.monotonicMs()) : null;
-    if (this.#shutdown === null) this.#stop(effects);
-  }
-
   /** All acknowledged data is already durable, so nothing needs to be saved. Clients see their connection close. */
   #stop(effects: Effects): void {
-    if (this.#stopping) return;
-    this.#stopping = true;
-    this.#shutdown = null;
     this.#audit?.server("serverStop", "invoked");
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();

@@ -78,12 +78,7 @@ test.skipIf(apacheClassPath === null)(
       ensemble.startAll();
       await ensemble.serves();
     }
-    let outcome = await lead("1", "--admin", admin);
-    // The others wait only 200 ms for the successor's vote. If it is late, the command says so and can be repeated.
-    if (outcome.output.includes("Server 3 was elected instead")) {
-      await ensemble.serves();
-      outcome = await lead("1", "--admin", admin);
-    }
+    const outcome = await lead("1", "--admin", admin);
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
     expect((await ensemble.leader()).id).toBe(1);
   },

@@ -7,6 +7,7 @@ import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from "xs
 import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
+import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
@@ -148,6 +149,12 @@ const clientConnection = samples(
   },
 );
 
+const transfer = samples(leadershipTransferMachine, record({ self: server, answerLimitMs: fc.constant(500) }), {
+  TRANSFER_ORDERED: record({ successor: server, objection: pick(null, null, null, "this server does not lead") }),
+  SUCCESSOR_ACKED: record({ dispensable: fc.boolean() }),
+  LEADER_FOUND: record({ leader: server }),
+});
+
 const failure = fc.constant({ code: "EIO", message: "read failed", file: "log/log.1", offset: 16 });
 const maybeEpoch = pick(null, 0, 1, 2) as fc.Arbitrary<Epoch | null>;
 
@@ -189,6 +196,7 @@ const all = [
   learnerHandler,
   observedServer,
   login,
+  transfer,
   recovery,
   clientConnection,
   samples(serverConnectionMachine, none, {}),

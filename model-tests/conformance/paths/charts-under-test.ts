@@ -4,6 +4,7 @@ import { clientConnectionMachine } from "../../../spec/connection/client-connect
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
+import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
@@ -28,6 +29,7 @@ import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
+import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
 
 const EPOCH = 3 as Epoch;
 
@@ -134,6 +136,11 @@ function loginSetting(name: string, leastPairs: number, input: LoginSettings): S
   return { name, leastPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
 }
 
+function transferSetting(name: string, leastPairs: number, variant: TransferVariant): Setting {
+  const rig = () => new TransferRig(variant);
+  return { name, leastPairs, input: TRANSFER_INPUT, alphabet: transferAlphabet(variant), rig };
+}
+
 function clientSetting(name: string, leastPairs: number, variant: ClientVariant): Setting {
   const { servers } = variant;
   return {
@@ -215,6 +222,13 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         learnerRequireSasl: false,
         serverRequireSasl: false,
       }),
+    ],
+  },
+  {
+    machine: leadershipTransferMachine,
+    settings: [
+      transferSetting("with two followers", 75, { dispensable: true }),
+      transferSetting("with the successor alone", 70, { dispensable: false }),
     ],
   },
   {

@@ -7,6 +7,7 @@ import type { AnyStateMachine } from "xstate";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { EpochFiles } from "../../../src/server/persistence/epoch-files.ts";
+import { LeaderBroadcast } from "../../../src/server/replication/leader/leader-broadcast.ts";
 import { LeaderConnection } from "../../../src/server/replication/leader-connection.ts";
 import { CHARTS_UNDER_TEST, settingOf } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
@@ -55,6 +56,18 @@ describe("a changed core is detected:", () => {
       ack.call(this, zxid === makeZxid(3, 0) ? zxid : ((zxid + 1) as Zxid));
     });
     expect(firstMismatch("peer", "a voter of three")).toContain("ACK");
+  });
+
+  test("a transfer fails, and the other followers do not get the successor's last txn", () => {
+    const { propose } = LeaderBroadcast.prototype;
+    vi.spyOn(LeaderBroadcast.prototype, "propose").mockImplementation(function (
+      this: LeaderBroadcast,
+      proposal,
+      except,
+    ) {
+      if (except === undefined) propose.call(this, proposal);
+    });
+    expect(firstMismatch("leadership-transfer", "with two followers")).toContain('proposal: "", expected "s2"');
   });
 
   test("an epoch is announced before it is on disk", () => {

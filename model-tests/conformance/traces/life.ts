@@ -147,7 +147,11 @@ export class Life implements Surroundings {
   #start(name: string, event: TracedEvent): ChartReplay {
     const id = machineOf(name);
     if (id === null)
-      this.refuse("readable", `a chart named ${name}`, "peer, election, recovery, observed, learner.N or login.PORT.N");
+      this.refuse(
+        "readable",
+        `a chart named ${name}`,
+        "peer, election, recovery, observed, transfer, learner.N or login.PORT.N",
+      );
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
       this.refuse("chart-from", `${name} starts again`, `a step from ${before.state}`);
@@ -204,6 +208,16 @@ export class Life implements Surroundings {
         if (event.type === "SETTLED" && chart.context["treeInDoubt"] === false) {
           if (event["lastZxid"] !== this.disk.lastLogged) missing(`lastZxid ${formatZxid(this.disk.lastLogged)}`);
         }
+        return;
+      case "SUCCESSOR_ACKED": {
+        const successor = [...this.#learners.values()].findLast(({ sid }) => sid === chart.context["successor"]);
+        if (successor === undefined || successor.acked <= this.disk.lastLogged)
+          missing("the successor's ACK of a txn that this server has not logged");
+        return;
+      }
+      case "LEADER_FOUND":
+        if (!this.peer.state.endsWith(".broadcast") || this.peer.context["leader"] !== event["leader"])
+          missing(`the broadcast phase of leader ${event["leader"]}`);
         return;
       case "MEMBERSHIP_CHANGED":
         this.quorum = event["quorum"] as QuorumConfig;
@@ -444,6 +458,7 @@ function describe(line: TraceLine): string {
 
 /** The chart for a name. */
 function machineOf(chart: string): string | null {
+  if (chart === "transfer") return "leadership-transfer";
   if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
   if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";

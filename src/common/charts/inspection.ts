@@ -4,6 +4,7 @@
  */
 import type { AnyStateMachine, EventObject } from "xstate";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
+import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
@@ -19,6 +20,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   recovery: recoveryMachine,
   learner: learnerHandlerMachine,
   observed: observedServerMachine,
+  transfer: leadershipTransferMachine,
 };
 
 export interface InspectionOptions {
@@ -74,7 +76,7 @@ function nameOfFunction(_key: string, value: unknown): unknown {
 function snapshotOf(state: string, { context, done }: ChartContent): object {
   return {
     status: done ? "done" : "active",
-    value: nested(state.split(".")),
+    value: nested(state.split(",").map((leaf) => leaf.split("."))),
     context,
     children: {},
     historyValue: {},
@@ -82,7 +84,9 @@ function snapshotOf(state: string, { context, done }: ChartContent): object {
   };
 }
 
-/** `["looking", "voting"]` as `{ looking: "voting" }`. */
-function nested([first = "", ...rest]: readonly string[]): string | object {
-  return rest.length === 0 ? first : { [first]: nested(rest) };
+/** `[["looking", "voting"]]` as `{ looking: "voting" }`. Parallel states have several leaves. */
+function nested(leaves: readonly (readonly string[])[]): string | object {
+  if (leaves.length === 1 && leaves[0]?.length === 1) return leaves[0][0] as string;
+  const below = (key?: string) => leaves.filter(([first]) => first === key).map((leaf) => leaf.slice(1));
+  return Object.fromEntries(leaves.map(([key]) => [key, nested(below(key))]));
 }

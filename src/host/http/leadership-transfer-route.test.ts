@@ -13,7 +13,13 @@ interface Asked {
 }
 
 const id = (number: number): ServerId => number as ServerId;
-const transfer = (refusal: string | null): LeadershipTransferView => ({ successor: id(2), ended: true, refusal });
+const transfer = (data: Partial<LeadershipTransferView>): LeadershipTransferView => ({
+  successor: id(2),
+  refusal: null,
+  elected: null,
+  isUnderWay: false,
+  ...data,
+});
 
 /** Asks server 1, which leads servers 1 and 2. `ordered`: the successors that it was given. */
 async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
@@ -48,7 +54,7 @@ test.each<[string, Asked, number, string]>([
   ],
   [
     "a leader that is doing it already",
-    { view: { leadershipTransfer: () => ({ successor: id(3), ended: false, refusal: null }) } },
+    { view: { leadershipTransfer: () => transfer({ successor: id(3), isUnderWay: true }) } },
     409,
     "The leadership is just being transferred to server 3",
   ],
@@ -57,16 +63,27 @@ test.each<[string, Asked, number, string]>([
 });
 
 test("the answer names the new leader", async () => {
-  const refused = await ask({ view: { leadershipTransfer: () => transfer("server 2 is unreachable") } });
+  const refused = await ask({ view: { leadershipTransfer: () => transfer({ refusal: "server 2 is unreachable" }) } });
   expect(refused).toEqual({
     status: 409,
     error: "The leader has not changed: server 2 is unreachable",
     ordered: [2],
   });
-  const leaders = (after: number): Partial<ServerView> => {
-    let asked = 0;
-    return { leadershipTransfer: () => transfer(null), leaderId: () => id(asked++ === 0 ? 1 : after) };
+  /** The transfer is under way from the order until the next step of a chart. */
+  const leaders = (elected: number | null): Partial<ServerView> => {
+    const views = [transfer({}), transfer({ isUnderWay: true })];
+    return {
+      leadershipTransfer: () => views.shift() ?? transfer({ elected: elected as ServerId | null }),
+      watchCharts: (stepped) => {
+        setImmediate(() => stepped("transfer", "", { context: {}, done: false }, { type: "LEADER_FOUND" }));
+        return { running: [], end: () => {} };
+      },
+    };
   };
+  expect(await ask({ view: leaders(null) })).toMatchObject({
+    status: 500,
+    error: expect.stringContaining("has not found a leader"),
+  });
   expect(await ask({ view: leaders(2) })).toEqual({ status: 200, error: null, ordered: [2] });
   const other = await ask({ view: leaders(3) });
   expect(other).toEqual({ status: 500, error: "Server 3 was elected instead of server 2", ordered: [2] });

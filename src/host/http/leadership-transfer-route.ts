@@ -1,6 +1,5 @@
 /** `POST /commands/lead?server=N`: makes another server of the ensemble the leader. Only the present leader can do so. */
 import type { IncomingMessage } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
@@ -12,10 +11,6 @@ export interface LeadershipTransferRouteOptions {
   /** Passes the request to the server. */
   readonly order: (successor: ServerId) => void;
 }
-
-const POLL_MS = 10;
-/** Time limit in ms for the election of the successor, which normally takes some milliseconds. */
-const ELECTION_MS = 10_000;
 
 const no = (status: number, error: string): HttpAnswer => problem(status, error, "lead");
 
@@ -32,8 +27,7 @@ export function leadershipTransferRoute({ path, server: { view }, order }: Leade
     if (leader === successor) return no(409, `Server ${successor} already leads`);
     if (mode !== "leader") return elsewhere(leader);
     const present = view.leadershipTransfer();
-    if (present?.ended === false)
-      return no(409, `The leadership is just being transferred to server ${present.successor}`);
+    if (present.isUnderWay) return no(409, `The leadership is just being transferred to server ${present.successor}`);
     order(successor);
     return outcome(view, successor);
   };
@@ -48,16 +42,17 @@ function elsewhere(leader: ServerId | null): HttpAnswer {
   return { status: 421, headers: { "content-type": "application/json" }, body };
 }
 
+function nextStep(view: ServerView): Promise<void> {
+  return new Promise((resolve) => {
+    const { end } = view.watchCharts(() => resolve(end()));
+  });
+}
+
 async function outcome(view: ServerView, successor: ServerId): Promise<HttpAnswer> {
-  while (view.leadershipTransfer()?.ended === false) await sleep(POLL_MS);
-  const reason = view.leadershipTransfer()?.refusal ?? null;
-  if (reason !== null) return no(409, `The leader has not changed: ${reason}`);
-  const deadlineMs = view.monotonicMs() + ELECTION_MS;
-  while (view.mode() === null) {
-    if (view.monotonicMs() > deadlineMs) return no(500, `This server has stepped down and has not found a leader yet`);
-    await sleep(POLL_MS);
-  }
-  const leader = view.leaderId();
+  while (view.leadershipTransfer().isUnderWay) await nextStep(view);
+  const { refusal, elected: leader } = view.leadershipTransfer();
+  if (refusal !== null) return no(409, `The leader has not changed: ${refusal}`);
+  if (leader === null) return no(500, "This server has stepped down and has not found a leader yet");
   if (leader !== successor) return no(500, `Server ${leader} was elected instead of server ${successor}`);
   const body = JSON.stringify({ command: "lead", leader, error: null }, null, 2);
   return { headers: { "content-type": "application/json" }, body };

@@ -3,6 +3,7 @@
  * computed on demand, so a command that receives only the view cannot change anything.
  */
 
+import type { TransferContext } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { ChartContent, ChartWatcher, TraceLine } from "../../common/charts/chart-trace.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
@@ -81,20 +82,16 @@ export interface ServerView {
   unreachable(): readonly ServerSpec[];
   /** The leader that this server follows, or itself; null while there is none, and standalone. */
   leaderId(): ServerId | null;
-  /** The latest request to transfer the leadership; null if there was none since the start. */
-  leadershipTransfer(): LeadershipTransferView | null;
+  /** The latest order to transfer the leadership. */
+  leadershipTransfer(): LeadershipTransferView;
   /** For an observer, the id of the server it learns from; null otherwise. */
   observedServerId(): number | null;
   /** The mask of ZooTrace. It has no effect here, and is kept so that `gtmk` returns what `stmk` has set. */
   traceMask(): bigint;
 }
 
-export interface LeadershipTransferView {
-  readonly successor: ServerId;
-  /** Whether the transfer has ended, with or without success. */
-  readonly ended: boolean;
-  /** Why this server continues to lead, as a clause; null before the end, and if the successor is ready. */
-  readonly refusal: string | null;
+export interface LeadershipTransferView extends Pick<TransferContext, "successor" | "refusal" | "elected"> {
+  readonly isUnderWay: boolean;
 }
 
 /** Actions of an operator that change a server. */

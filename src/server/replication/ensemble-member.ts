@@ -19,11 +19,10 @@ import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts
 import type { Storage, StorageListener } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
-import { connectTimeoutMs, ElectionPort } from "./election/election-port.ts";
+import { connectTimeoutMs, ElectionPort, type ElectionPortOptions } from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
 import { EARLY_LEARNERS, EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
-import { LeadershipTransfer, successorOf, TRANSFER_DEADLINE } from "./leader/leadership-transfer.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
 import { Primary } from "./leader/primary.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
@@ -52,6 +51,7 @@ export interface EnsembleMemberOptions {
   membershipChanged(configuration: string): void;
   readonly configurationHistory: ConfigurationHistory | undefined;
   unexpected(chart: string, state: string, event: string): void;
+  readonly voted: ElectionPortOptions["voted"];
   /** Called for every chart step, for the trace. */
   readonly stepped: ChartSteps;
   readonly tracer: Tracer | null;
@@ -76,8 +76,6 @@ export class EnsembleMember {
   readonly observed: ObservedServer;
   /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
   learnsFrom: ServerId | null = null;
-  /** The latest request to transfer the leadership. */
-  lastTransfer: LeadershipTransfer | null = null;
   #ticks = 0;
 
   constructor(options: EnsembleMemberOptions) {
@@ -97,7 +95,7 @@ export class EnsembleMember {
     this.observed = new ObservedServer({
       ...options,
       voters: () => this.quorum.voters,
-      reaches: (id) => this.#electionPort.channels.reaches(id),
+      reaches: (id) => this.reaches(id),
       charts: new ChartRunners(options),
       leader: () => this.peer.context.leader,
       look: (zxid, currentEpoch) => this.election?.look(zxid, currentEpoch),
@@ -145,13 +143,17 @@ export class EnsembleMember {
     return this.#options.config.standalone ? "" : this.membership.text;
   }
 
+  /** Whether there is a connection to this server's election port. */
+  reaches(id: ServerId): boolean {
+    return this.#electionPort.channels.reaches(id);
+  }
+
   /** Voters that this server has no connection to. */
   unreachable(): readonly ServerSpec[] {
     const { standalone, serverId } = this.#options.config;
     if (standalone) return [];
-    const { channels } = this.#electionPort;
     return this.membership.current.servers.filter(
-      ({ id, kind }) => kind === "participant" && id !== serverId && !channels.reaches(id),
+      ({ id, kind }) => kind === "participant" && id !== serverId && !this.reaches(id),
     );
   }
 
@@ -187,36 +189,6 @@ export class EnsembleMember {
     this.#reconfiguration.tick();
   }
 
-  /** Makes this follower the leader, if this server leads; `lastTransfer` shows the outcome. */
-  transferLeadership(successor: ServerId): void {
-    if (this.lastTransfer?.ended === false) return;
-    const { config, report, environment, timer } = this.#options;
-    this.lastTransfer = new LeadershipTransfer(successor, {
-      self: config.serverId,
-      quorum: this.quorum,
-      leader: () => this.roles.leader,
-      reaches: (id) => this.#electionPort.channels.reaches(id),
-      ready: () => this.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor }),
-      limitMs: config.tickTimeMs / 4,
-      later: (delayMs) => timer(TRANSFER_DEADLINE, delayMs),
-      nowMs: () => environment.monotonicMs(),
-      report,
-    });
-  }
-
-  /**
-   * Begins to transfer the leadership to the most suitable follower. Returns false if this server does not lead, or if
-   * there is none.
-   */
-  stepDown(): boolean {
-    const { leader } = this.roles;
-    const { config, environment } = this.#options;
-    const caughtUpSinceMs = environment.monotonicMs() - config.tickTimeMs / 4;
-    const successor = leader === null ? null : successorOf(leader, this.quorum, caughtUpSinceMs);
-    if (successor !== null) this.transferLeadership(successor);
-    return this.lastTransfer?.ended === false;
-  }
-
   fire(timer: string): void {
     if (timer.startsWith("peer:")) this.peer.fire(timer);
     else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
@@ -224,8 +196,6 @@ export class EnsembleMember {
     else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
     else if (timer === ROLE_CHANGE) this.#reconfiguration.changeRole();
     else if (timer === STEP_DOWN) this.#reconfiguration.stepDown();
-    else if (timer === TRANSFER_DEADLINE)
-      return; // The end of this turn checks the progress of the transfer.
     else this.learnerMaster?.timer(timer);
   }
 
@@ -294,7 +264,6 @@ export class EnsembleMember {
 
   /** Sends what the roles have written to other servers in this turn. */
   flush(effects: Effects): void {
-    this.lastTransfer?.progress();
     this.observed.chart.hot.TURN_ENDED?.();
     const { leader, learner } = this.roles;
     if (leader !== null) leader.flush(effects);

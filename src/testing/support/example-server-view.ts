@@ -172,7 +172,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     clientAddress: () => ({ host: config.clientPortAddress, port: config.clientPort! }),
     unreachable: () => [],
     leaderId: () => (config.standalone ? null : (1 as ServerId)),
-    leadershipTransfer: () => null,
+    leadershipTransfer: () => ({ successor: null, refusal: null, elected: null, isUnderWay: false }),
     traceMask: () => traceMask,
   };
   return {

@@ -48,6 +48,7 @@ export class IsolatedElectionRole {
         socket += 2;
         return socket;
       },
+      voted: (_, deliver) => deliver(),
       role: () => this.role,
     });
     this.role = new ElectionRole({

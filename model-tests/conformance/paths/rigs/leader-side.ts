@@ -207,6 +207,11 @@ export class LeaderSide {
     const { lastProposed } = broadcast;
     broadcast.resume({ ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed }, []);
     this.#proposed = [];
+    // A leader that needs its successor for a quorum does not wait for its vote. transfer-rig.ts tests the other case.
+    for (const { socket } of this.#learners.values()) {
+      const isDispensable = server.member.leaderRole?.isFollowedBy(server.member.quorum, successor.sid as ServerId);
+      if (isDispensable && socket !== successor.socket) this.#world.input({ type: "SOCKET_CLOSED", socket });
+    }
     this.#world.input({ type: "TRANSFER_ORDERED", successor: successor.sid as ServerId });
     this.#world.data(successor.socket, packet(PacketType.ACK, lastProposed + 1));
     return null;

@@ -28,6 +28,8 @@ export interface ElectionPortOptions {
   readonly messages: MessageLog;
   /** The receiver of notifications. */
   role(): ElectionRole;
+  /** Called for the vote of a LOOKING server, which reaches the role when `deliver` is called. */
+  voted(from: ServerId, deliver: () => void): void;
 }
 
 /** `others`: how many other addresses the server has. */
@@ -87,7 +89,10 @@ export class ElectionPort implements RoleNotifications {
     const implausible = implausibleVote(vote);
     if (implausible !== null) return implausible;
     this.#options.messages.record(false, from, notificationText(state, vote.leader), vote.zxid);
-    this.#options.role().heard(from, vote, state, this.#configurations.heard(from, config));
+    const quorum = this.#configurations.heard(from, config);
+    const deliver = (): void => this.#options.role().heard(from, vote, state, quorum);
+    if (state === "LOOKING") this.#options.voted(from, deliver);
+    else deliver();
     return null;
   }
 }

@@ -111,9 +111,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     return this.isFollowedBy(this.world.quorum);
   }
 
-  isFollowedBy(quorum: QuorumConfig): boolean {
+  isFollowedBy(quorum: QuorumConfig, without?: ServerId): boolean {
     const present = this.#present();
-    return isQuorum(quorum, (id) => present.has(id));
+    return isQuorum(quorum, (id) => id !== without && present.has(id));
   }
 
   /** The synchronized follower with this id. */

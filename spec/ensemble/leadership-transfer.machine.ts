@@ -1,0 +1,242 @@
+/**
+ * A leader passes the leadership to a follower, because an operator wants that or because the server is stopped. Apache
+ * ZooKeeper has nothing like it (decision 11). Diagram: leadership-transfer.
+ *
+ * The successor gets one txn more than all others, so it wins the election by the ordinary rules, whatever its id is,
+ * and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a leader that failed after one follower had
+ * logged its last proposal. The others wait only 200 ms for a better vote, so the successor begins the election first.
+ */
+import { assign, setup, stateIn } from "xstate";
+import { chartActions } from "../chart-actions.ts";
+import type { ServerId } from "../vocabulary.ts";
+
+/** Time limit for the election of the successor, which normally takes some milliseconds. */
+const ELECTION_LIMIT_MS = 10_000;
+/** From the order to stop until the end of the process. */
+const STOP_LIMIT_MS = 1000;
+
+export interface TransferInput {
+  readonly self: ServerId;
+  /** How long the leader waits for the successor's acknowledgement, and then for its vote. Requests wait meanwhile. */
+  readonly answerLimitMs: number;
+}
+
+/** The latest order and its outcome. */
+export interface TransferContext extends TransferInput {
+  /** null before the first order. */
+  readonly successor: ServerId | null;
+  /** Why this server did not step down, as a clause. */
+  readonly refusal: string | null;
+  /** The leader that this server found after it had stepped down. */
+  readonly elected: ServerId | null;
+}
+
+export type TransferEvent =
+  /** `objection`: why the order cannot be executed, as a clause. */
+  | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId; readonly objection: string | null }
+  | { readonly type: "ALL_COMMITTED" }
+  /** There is no zxid for one more txn. */
+  | { readonly type: "COUNTER_EXHAUSTED" }
+  /** `dispensable`: whether this server and its other followers are a quorum without the successor. */
+  | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean }
+  | { readonly type: "SUCCESSOR_VOTED" }
+  | { readonly type: "SUCCESSOR_LOST" }
+  | { readonly type: "LEADERSHIP_LOST" }
+  /** This server has begun the election too. */
+  | { readonly type: "ELECTION_BEGUN" }
+  /** This server serves, under this leader or as the leader. */
+  | { readonly type: "LEADER_FOUND"; readonly leader: ServerId }
+  /** A leader that has a suitable follower gets TRANSFER_ORDERED before this. */
+  | { readonly type: "STOP" }
+  | { readonly type: "QUORUM_UNREACHABLE" }
+  | { readonly type: "CLIENTS_DISCONNECTED" };
+
+export type TransferEffect =
+  | { readonly type: "requests.pause" }
+  /** Sends a txn that changes nothing to the successor alone. */
+  | { readonly type: "lastTxn.send" }
+  /** Closes the successor's link, so that it begins an election. */
+  | { readonly type: "successor.disconnect" }
+  /** Proposes the last txn to the others too, since its zxid must not have two meanings. Then requests continue. */
+  | { readonly type: "requests.resume" }
+  | { readonly type: "refusal.report" }
+  | { readonly type: "leader.stepDown" }
+  /** Passes the successor's vote to the election chart. */
+  | { readonly type: "vote.deliver" }
+  | { readonly type: "clientPorts.close" }
+  | { readonly type: "server.stop" };
+
+const transferSetup = setup({
+  types: { context: {} as TransferContext, events: {} as TransferEvent, input: {} as TransferInput },
+  actions: chartActions<TransferEffect>(),
+  guards: {
+    objected: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
+    successorDispensable: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.dispensable,
+    transferring: stateIn("#paused"),
+    leadsItself: ({ context, event }) => event.type === "LEADER_FOUND" && event.leader === context.self,
+  },
+  delays: {
+    answerLimit: ({ context }) => context.answerLimitMs,
+    electionLimit: ELECTION_LIMIT_MS,
+    stopLimit: STOP_LIMIT_MS,
+  },
+});
+
+const effect = (type: TransferEffect["type"]) => ({ type: "effect", params: { type } }) as const;
+
+/** The transfer fails before this server has stepped down. */
+const refuse = (reason: (context: TransferContext) => string) =>
+  ({
+    target: "#idle",
+    actions: [
+      transferSetup.assign({ refusal: ({ context }) => reason(context) }),
+      effect("refusal.report"),
+      effect("requests.resume"),
+    ],
+  }) as const;
+
+const takeOrder = transferSetup.assign(({ event }) =>
+  event.type === "TRANSFER_ORDERED" ? { successor: event.successor, refusal: event.objection, elected: null } : {},
+);
+
+const transfer = transferSetup.createStateConfig({
+  description: "One transfer at a time. Further orders are ignored until it has ended.",
+  initial: "idle",
+  on: { TRANSFER_ORDERED: {} },
+  states: {
+    idle: {
+      id: "idle",
+      description: "No transfer is under way.",
+      on: {
+        TRANSFER_ORDERED: [
+          { guard: "objected", actions: [takeOrder, effect("refusal.report")] },
+          { target: "paused", actions: takeOrder },
+        ],
+      },
+    },
+    paused: {
+      id: "paused",
+      description: "This server still leads, but new requests wait. If the transfer fails, the epoch continues.",
+      entry: effect("requests.pause"),
+      initial: "replicating",
+      on: {
+        SUCCESSOR_LOST: refuse(({ successor }) => `server ${successor} has lost its connection to the leader`),
+        LEADERSHIP_LOST: refuse(() => "this server has lost the leadership meanwhile"),
+      },
+      states: {
+        replicating: {
+          description: "The successor gets the longest history.",
+          initial: "committing",
+          after: {
+            answerLimit: refuse(
+              ({ successor, answerLimitMs }) =>
+                `server ${successor} is not caught up: it did not acknowledge everything within ${answerLimitMs} ms`,
+            ),
+          },
+          states: {
+            committing: {
+              description: "Waiting until everything that was proposed is committed.",
+              on: {
+                ALL_COMMITTED: "awaitingAck",
+                COUNTER_EXHAUSTED: refuse(() => "the epoch ends by itself: its transaction numbers are used up"),
+              },
+            },
+            awaitingAck: {
+              description: "One more txn, which changes nothing, was sent to the successor alone.",
+              entry: effect("lastTxn.send"),
+              on: {
+                SUCCESSOR_ACKED: [
+                  { guard: "successorDispensable", target: "#paused.awaitingVote" },
+                  { target: "#steppedDown", description: "The others cannot elect anybody without the successor." },
+                ],
+              },
+            },
+          },
+        },
+        awaitingVote: {
+          description: "Only the successor has lost its leader. Its vote shows that it is ready for the election.",
+          entry: effect("successor.disconnect"),
+          after: {
+            answerLimit: refuse(
+              ({ successor, answerLimitMs }) =>
+                `server ${successor} did not begin an election within ${answerLimitMs} ms`,
+            ),
+          },
+          on: { SUCCESSOR_VOTED: "#steppedDown" },
+        },
+      },
+    },
+    steppedDown: {
+      id: "steppedDown",
+      description: "This server leads no longer. The requests that waited will be submitted to the next leader.",
+      entry: effect("leader.stepDown"),
+      initial: "settling",
+      states: {
+        settling: {
+          description:
+            "The successor's vote is kept until this server can count it. An Apache server would repeat it too late.",
+          exit: effect("vote.deliver"),
+          on: { ELECTION_BEGUN: "electing" },
+        },
+        electing: {
+          description: "The ordinary election and synchronization.",
+          on: { LEADER_FOUND: { target: "#idle", actions: assign({ elected: ({ event }) => event.leader }) } },
+        },
+      },
+      after: { electionLimit: "idle" },
+    },
+  },
+});
+
+const shutdown = transferSetup.createStateConfig({
+  description:
+    "A leader that is stopped lets another server take over first, so that clients of the others do not notice.",
+  initial: "notOrdered",
+  states: {
+    notOrdered: {
+      description: "Nobody has told the server to stop.",
+      on: { STOP: [{ guard: "transferring", target: "stopping" }, { target: "#stopped" }] },
+    },
+    stopping: {
+      description: "The server stops at once if this takes too long, or if it is told to stop again.",
+      initial: "awaitingLeader",
+      after: { stopLimit: "#stopped" },
+      on: {
+        STOP: "#stopped",
+        QUORUM_UNREACHABLE: { target: "#stopped", description: "Nobody can lead: all servers may be stopping." },
+      },
+      states: {
+        awaitingLeader: {
+          description: "This server's clients need a leader for the answers to their requests.",
+          on: {
+            LEADER_FOUND: [
+              { guard: "leadsItself", target: "#stopped", description: "Nobody has taken over." },
+              { target: "disconnecting" },
+            ],
+          },
+        },
+        disconnecting: {
+          description:
+            "Each client is disconnected as soon as its requests are answered. It cannot return to this server.",
+          entry: effect("clientPorts.close"),
+          on: { CLIENTS_DISCONNECTED: "#stopped" },
+        },
+      },
+    },
+  },
+});
+
+export const leadershipTransferMachine = transferSetup.createMachine({
+  id: "leadership-transfer",
+  context: ({ input }) => ({ ...input, successor: null, refusal: null, elected: null }),
+  initial: "running",
+  states: {
+    running: { description: "The process lives.", type: "parallel", states: { transfer, shutdown } },
+    stopped: {
+      id: "stopped",
+      type: "final",
+      description: "The process ends. All acknowledged data is already durable.",
+      entry: effect("server.stop"),
+    },
+  },
+});
