@@ -3,21 +3,23 @@
  *
  * | command | meaning |
  * | --- | --- |
- * | `servers N`, `observers N`, `config KEY=VALUE` | configuration, before the first `start` |
+ * | `servers N`, `observers N`, `listed N`, `config KEY=VALUE` | configuration, before the first `start`; see `WorldOptions` |
  * | `start [ID…]`, `restart ID` | start servers (by default all) |
  * | `crash ID`, `power-loss ID` | kill -9; with `power-loss`, unsynced data is lost |
  * | `pause ID`, `resume ID`, `wipe ID` | SIGSTOP, SIGCONT, empty the disk of a stopped server |
  * | `cut A B`, `heal`, `reset A B` | block traffic from A to B (`s1`, `c1`); break their connections |
+ * | `lead ID`, `stop ID` | tell the leader to make this server the leader; SIGTERM |
  * | `run MS`, `until serving ID…` | advance virtual time |
  * | `quiet` | discard what was recorded so far |
  * | `cN connect ID…` | a client of these servers |
  * | `cN OP PATH [DATA]` | create, ephemeral, sequential, set, get, ls, delete, sync, watch; with a trailing `&` without
  * waiting |
+ * | `cN add ID`, `cN remove ID` | a reconfig that adds a voter or removes a server |
  * | `cN vanish` | the client disappears without closing its session |
  * | `trees` | zxid and digest of every running server |
  */
 
-import { formatZxid } from "../../spec/vocabulary.ts";
+import { formatZxid, type ServerId } from "../../spec/vocabulary.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "../simulator/world.ts";
@@ -43,6 +45,7 @@ class Player {
   readonly #clients = new Map<string, ZooKeeper>();
   #servers = 3;
   #observers = 0;
+  #listed: number | null = null;
   #world: World | null = null;
 
   take(): string[] {
@@ -60,6 +63,9 @@ class Player {
       case "observers":
         this.#observers = Number(args[0]);
         return;
+      case "listed":
+        this.#listed = Number(args[0]);
+        return;
       case "config":
         this.#config.push(args[0] ?? "");
         return;
@@ -71,6 +77,10 @@ class Player {
       case "crash":
       case "power-loss":
         return this.#one(args).crash(name === "power-loss");
+      case "lead":
+        return this.world.leader()?.input({ type: "TRANSFER_ORDERED", successor: Number(args[0]) as ServerId });
+      case "stop":
+        return this.#one(args).input({ type: "STOP" });
       case "pause":
         return this.#one(args).pause();
       case "resume":
@@ -102,6 +112,7 @@ class Player {
       seed: 1,
       servers: this.#servers,
       observers: this.#observers,
+      listed: this.#listed ?? this.#servers + this.#observers,
       tickTimeMs: 500,
       config: ["preAllocSize=64", ...this.#config].join("\n"),
       network: { minDelayMs: 1, maxDelayMs: 1 },
@@ -185,6 +196,15 @@ class Player {
         return this.#told(what, zk.delete(path), waits);
       case "sync":
         return this.#told(what, zk.sync(path), waits);
+      case "add":
+      case "remove": {
+        const change = op === "add" ? { joining: [`server.${path}=s${path}:2888:3888;2181`] } : { leaving: [path] };
+        return this.#told(
+          what,
+          zk.reconfig(change).then(() => ""),
+          waits,
+        );
+      }
       case "close":
         return this.#told(what, zk.close(), waits);
       case "watch":

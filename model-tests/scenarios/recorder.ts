@@ -61,6 +61,8 @@ export class Recorder {
     server.trace.sink = (chart, from, event, to) => {
       if (chart === "peer" && from !== to)
         this.line(`${sim.id} ${from === "" ? "·" : from} → ${to}  (${cause(event.type)})`);
+      if (chart === "transfer" && from !== to && from !== "")
+        this.line(`${sim.id} ${entered(from, to)}  (${cause(event.type)})`);
     };
   }
 
@@ -110,6 +112,12 @@ export class Recorder {
       stream.decoder.push(rest);
     }
   }
+}
+
+/** The states of the transfer chart's regions that a step has entered: `transfer.paused.awaitingVote`. */
+function entered(from: string, to: string): string {
+  const states = to.split(",").filter((state) => !from.split(",").includes(state));
+  return states.join(", ").replaceAll("running.", "");
 }
 
 /** Shortens `xstate.after.initLimit.peer.leading` to `after initLimit`. */
