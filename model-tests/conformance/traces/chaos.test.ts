@@ -13,3 +13,18 @@ test.each([2, 13, 23])("the traces of simulated chaos are accepted: seed %i", { 
   expect(verdict.violation).toBeNull();
   expect(verdict.lines).toBeGreaterThan(3000);
 });
+
+test("so are those of chaos with leadership transfers", { timeout: 60_000 }, async () => {
+  const recorder = new TraceRecorder();
+  let transfers = 0;
+  const traced = (server: number, line: string): void => {
+    if (line.includes("SUCCESSOR_VOTED")) transfers++;
+    recorder.traced(server, line);
+  };
+  const { violations } = await chaos({ seed: 2, faultMs: 6000, leadershipTransfers: true, traced });
+  expect({ violations, violation: checkTraces(recorder.sources()).violation }).toEqual({
+    violations: [],
+    violation: null,
+  });
+  expect(transfers).toBeGreaterThan(0);
+});
