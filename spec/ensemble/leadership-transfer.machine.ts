@@ -15,7 +15,7 @@ const ELECTION_LIMIT_MS = 10_000;
 /** From the order to stop until the end of the process. */
 const STOP_LIMIT_MS = 1000;
 
-export interface TransferInput {
+interface TransferInput {
   readonly self: ServerId;
   /** How long the leader waits for the successor's acknowledgement, and then for its vote. Requests wait meanwhile. */
   readonly answerLimitMs: number;

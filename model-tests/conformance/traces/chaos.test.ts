@@ -21,7 +21,7 @@ test("so are those of chaos with leadership transfers", { timeout: 60_000 }, asy
     if (line.includes("SUCCESSOR_VOTED")) transfers++;
     recorder.traced(server, line);
   };
-  const { violations } = await chaos({ seed: 2, faultMs: 6000, leadershipTransfers: true, traced });
+  const { violations } = await chaos({ seed: 5, faultMs: 6000, leadershipTransfers: true, traced });
   expect({ violations, violation: checkTraces(recorder.sources()).violation }).toEqual({
     violations: [],
     violation: null,
