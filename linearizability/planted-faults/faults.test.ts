@@ -1,15 +1,11 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { edited } from "../../src/testing/support/edited-build.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { PLANTED_FAULTS } from "./faults.ts";
 
 test("the text that each planted fault replaces occurs exactly once in the build", () => {
-  for (const { name, file, before } of PLANTED_FAULTS) {
-    const text = readFileSync(inCheckout(`build/${file}`), "utf8");
-    expect([name, text.split(before).length - 1]).toEqual([name, 1]);
-  }
+  for (const fault of PLANTED_FAULTS) expect(() => edited(fault), fault.name).not.toThrow();
 });
 
 test("the workloads and nemeses of every planted fault exist", () => {

@@ -2,17 +2,13 @@
  * Faults that are injected into a copy of the build: one edit each, of a kind that reviews often miss. A fault run with
  * such servers must report a violation of a property that the fault affects.
  */
+import type { Edit } from "../../src/testing/support/edited-build.ts";
 import type { Property } from "../checker/violation.ts";
 
-export interface PlantedFault {
+export interface PlantedFault extends Edit {
   readonly name: string;
   /** One sentence. */
   readonly about: string;
-  /** File, relative to the build. */
-  readonly file: string;
-  /** Text to replace; it occurs exactly once in the file. */
-  readonly before: string;
-  readonly after: string;
   readonly workloads: readonly string[];
   readonly nemesis: string;
   /** Seed of a schedule in which the fault becomes visible. Default 1. */

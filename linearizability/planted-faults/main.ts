@@ -2,12 +2,13 @@
  * `npm run tool -- planted-faults`: injects one fault after the other into a copy of the build, and checks that each is
  * reported.
  */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { copyBuildWith } from "../../src/testing/support/edited-build.ts";
 import { checkRun } from "../checker/check-run.ts";
 import { openRun } from "../history/run-folder.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
@@ -57,7 +58,7 @@ async function tried(fault: PlantedFault): Promise<Outcome> {
       say(`skipped  ${fault.name}: ${lacks}`);
       return "skipped";
     }
-    putIn(fault, serverBuild);
+    copyBuildWith(fault, serverBuild);
     const { nemesis, workloads, seed = 1 } = fault;
     const nemeses = nemesis === NONE ? [] : [nemesis];
     const subject = { seed, load: 1, kind: "zoetrope", serverBuild } as const;
@@ -85,17 +86,6 @@ async function tried(fault: PlantedFault): Promise<Outcome> {
     interrupted();
     rmSync(serverBuild, { recursive: true });
   }
-}
-
-function putIn({ file, before, after }: PlantedFault, build: string): void {
-  for (const folder of ["spec", "src"]) cpSync(join(BUILD, folder), join(build, folder), { recursive: true });
-  const path = join(build, file);
-  const text = readFileSync(path, "utf8");
-  if (text.split(before).length !== 2) throw new Error(`${file} does not hold ${JSON.stringify(before)} once`);
-  writeFileSync(
-    path,
-    text.replace(before, () => after),
-  );
 }
 
 /** Ctrl-C ends the run and its servers. */

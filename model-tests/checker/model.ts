@@ -116,6 +116,8 @@ export interface Storyboard<State> {
   facts(state: State): ReadonlyMap<string, string>;
   /** Packets in transit, oldest first; the arrows of a step are the packets it sent or received. */
   channels(state: State): readonly ChannelPicture[];
+  /** For a model in which much happens between two steps: all of it up to this state, line by line. */
+  history?(state: State): readonly string[];
 }
 
 export interface ActionStory {

@@ -38,6 +38,7 @@ export interface PlainModelOptions<State> {
   /** Default: the fields of the state. */
   readonly facts?: (state: State) => ReadonlyMap<string, string>;
   readonly channels?: (state: State) => readonly ChannelPicture[];
+  readonly history?: (state: State) => readonly string[];
 }
 
 export function plainModel<State>(options: PlainModelOptions<State>): Model<State> {
@@ -93,6 +94,7 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
       describe,
       facts: options.facts ?? factsOf,
       channels: options.channels ?? (() => []),
+      history: options.history ?? (() => []),
     },
   };
 }

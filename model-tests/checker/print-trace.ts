@@ -1,4 +1,4 @@
-/** Prints a counterexample: one line per step with its changes, at most 25 lines in total. */
+/** Prints a counterexample: one line per step with its changes, at most 25 lines, then its history if any. */
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Model } from "./model.ts";
@@ -28,7 +28,8 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
   steps.slice(folded).forEach((step, i) => {
     lines.push(stepLine(folded + i + 1, step, lanes));
   });
-  return lines;
+  const last = model.decode(counterexample.trace.at(-1)!.words, undefined);
+  return [...lines, ...(model.storyboard.history?.(last) ?? [])];
 }
 
 /**

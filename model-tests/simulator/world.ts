@@ -129,7 +129,7 @@ async function settled(): Promise<void> {
   for (let i = 0; i < 4; i++) await Promise.resolve();
 }
 
-function configOf(id: number, members: readonly number[], options: WorldOptions): ServerConfig {
+export function configOf(id: number, members: readonly number[], options: Omit<WorldOptions, "seed">): ServerConfig {
   const lines = [
     `tickTime=${options.tickTimeMs ?? 2000}`,
     `initLimit=${options.initLimit ?? 5}`,

@@ -6,6 +6,7 @@ import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
 import { LOGIN_CHECKS } from "../models/login/login-model.ts";
 import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-checks.ts";
+import { SERVERS_CHECKS } from "../models/servers/servers-checks.ts";
 import { ZAB_CHECKS } from "../models/zab/zab-checks.ts";
 import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
 import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
@@ -16,6 +17,7 @@ import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
+import { SERVERS_MUTANTS } from "../mutants/servers-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
@@ -42,6 +44,7 @@ export const CHECKS: readonly Check[] = [
   ...JOINED_CHECKS,
   ...RECONFIG_CHECKS,
   ...CLIENT_CHECKS,
+  ...SERVERS_CHECKS,
 ];
 
 export const MUTANTS: readonly Mutant[] = [
@@ -52,6 +55,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOINED_MUTANTS,
   ...RECONFIG_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...SERVERS_MUTANTS,
 ];
 
 export function checkNamed(name: string): Check {

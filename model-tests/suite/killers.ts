@@ -17,6 +17,7 @@ import {
   MEMBERSHIP_STEP_INVARIANTS,
 } from "../../spec/invariants/membership.invariants.ts";
 import { COUNTER_INVARIANTS, REPLAY_INVARIANTS } from "../../spec/invariants/replay.invariants.ts";
+import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS } from "../../spec/invariants/session.invariants.ts";
 import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
 import { WATCH_INVARIANTS } from "../../spec/invariants/watch.invariants.ts";
@@ -37,6 +38,7 @@ import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
+import { SERVERS_MUTANTS } from "../mutants/servers-mutants.ts";
 import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
@@ -85,6 +87,12 @@ export const FAMILIES: readonly Family[] = [
     name: "sessions",
     invariants: [...names([...SESSION_INVARIANTS, ...CLIENT_INVARIANTS, ...WATCH_INVARIANTS]), CLIENTS_GO_ON],
     mutants: SESSION_MUTANTS,
+  },
+  // Its other invariants are those of the families above and below.
+  {
+    name: "servers",
+    invariants: [...new Set([...names(SERVICE_INVARIANTS), ...SERVERS_MUTANTS.map(({ killer }) => killer)])],
+    mutants: SERVERS_MUTANTS,
   },
   { name: "replay", invariants: names([...REPLAY_INVARIANTS, ...COUNTER_INVARIANTS]), mutants: REPLAY_MUTANTS },
   { name: "sync", invariants: names(SYNC_INVARIANTS), mutants: [DEPOSED_SYNC] },

@@ -20,14 +20,14 @@ export const CLIENT_INVARIANTS = [
     id: "C2",
     name: "RepliesInOrder",
     sentence: "Replies are sent in the order of the requests.",
-    holds: ({ connections }: ClientWorld) =>
+    holds: ({ connections }: Pick<ClientWorld, "connections">) =>
       connections.every(({ asked, answered }) => answered.every((xid, at) => xid === asked[at])),
   },
   {
     id: "C2",
     name: "WritesInOrder",
     sentence: "The writes of a session take effect in the order in which they were sent, across all its connections.",
-    holds: ({ log }: ClientWorld) =>
+    holds: ({ log }: Pick<ClientWorld, "log">) =>
       log.every(({ session, cxid, kind }, at) => {
         if (kind !== "write" || cxid === 0) return true;
         return log.slice(0, at).every((earlier) => !overtook(earlier, session, cxid));
@@ -37,13 +37,14 @@ export const CLIENT_INVARIANTS = [
     id: "C4",
     name: "ZxidNeverFalls",
     sentence: "A client never sees older data than before, even on another server.",
-    holds: ({ clients }: ClientWorld) => clients.every(({ wentBack }) => !wentBack),
+    holds: ({ clients }: Pick<ClientWorld, "clients">) => clients.every(({ wentBack }) => !wentBack),
   },
   {
     id: "C6",
     name: "OnlyCommittedIsSeen",
     sentence: "Clients see only committed data.",
-    holds: ({ clients, committedZxid }: ClientWorld) => clients.every(({ seenZxid }) => seenZxid <= committedZxid),
+    holds: ({ clients, committedZxid }: Pick<ClientWorld, "clients" | "committedZxid">) =>
+      clients.every(({ seenZxid }) => seenZxid <= committedZxid),
   },
 ] as const;
 

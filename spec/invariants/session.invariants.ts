@@ -75,7 +75,7 @@ export const SESSION_INVARIANTS = [
     id: "S3",
     name: "CloseIsFinal",
     sentence: "After its closeSession no request of a session succeeds.",
-    holds: ({ log }: SessionWorld) =>
+    holds: ({ log }: Pick<SessionWorld, "log">) =>
       log.every(
         ({ kind, session }, at) => kind !== "close" || log.slice(at + 1).every((later) => isMute(later, session)),
       ),
@@ -105,7 +105,7 @@ export const SESSION_INVARIANTS = [
     name: "NoSessionMovedReply",
     sentence:
       "If another server has taken over a client's session, the old server closes the connection instead of answering SESSIONMOVED.",
-    holds: ({ clients }: SessionWorld) => clients.every(({ toldMoved }) => !toldMoved),
+    holds: ({ clients }: Pick<SessionWorld, "clients">) => clients.every(({ toldMoved }) => !toldMoved),
   },
   {
     id: "S7",
@@ -129,7 +129,7 @@ export const SESSION_INVARIANTS = [
     id: "S9",
     name: "ExpiredOnlyIfClosed",
     sentence: "A client is told that its session has expired only if the session was closed.",
-    holds: ({ log, clients }: SessionWorld) =>
+    holds: ({ log, clients }: Pick<SessionWorld, "log" | "clients">) =>
       clients.every(({ phase, session, honest }) => phase !== "expired" || !honest || isClosed(log, session)),
   },
   {

@@ -22,12 +22,17 @@ export interface WatchWorld {
   readonly changes: readonly { readonly path: string; readonly zxid: number }[];
 }
 
+/** A world that knows only these things about its clients. */
+type WatchView<Known extends keyof WatchWorld["clients"][number]> = Pick<WatchWorld, "changes"> & {
+  readonly clients: readonly Pick<WatchWorld["clients"][number], Known>[];
+};
+
 export const WATCH_INVARIANTS = [
   {
     id: "W1",
     name: "EventBeforeReply",
     sentence: "A client receives the event before any reply that shows the change.",
-    holds: ({ clients }: WatchWorld) => clients.every(({ late }) => !late),
+    holds: ({ clients }: WatchView<"late">) => clients.every(({ late }) => !late),
   },
   {
     id: "W2",
@@ -45,7 +50,7 @@ export const WATCH_INVARIANTS = [
     id: "W4",
     name: "NoWatchIsLost",
     sentence: "A watch reports the first change after it was set, even if the client reconnected in the meantime.",
-    holds: ({ clients, changes }: WatchWorld) =>
+    holds: ({ clients, changes }: WatchView<"settled" | "watches">) =>
       clients.every(({ settled, watches }) => {
         return !settled || watches.every(({ path, since }) => !changes.some((c) => c.path === path && c.zxid > since));
       }),

@@ -61,6 +61,8 @@ export class SimNetwork {
   readonly #connections = new Set<Connection>();
   /** Pairs `from>to` of hosts whose traffic is blocked. */
   readonly #cut = new Set<string>();
+  /** By pair `from>to`: the time before which nothing that is sent now arrives. */
+  readonly #stalledUntilMs = new Map<string, number>();
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -111,6 +113,19 @@ export class SimNetwork {
     this.#cut.add(`${a}>${b}`);
   }
 
+  /** Delays what `a` sends to `b` until this time has passed. Nothing is lost. */
+  stall(a: string, b: string, forMs: number): void {
+    this.#stalledUntilMs.set(`${a}>${b}`, this.#options.clock.nowMs + forMs);
+  }
+
+  /** The connections between two hosts end at `a`, while `b` learns nothing of it for seconds. */
+  abandon(a: string, b: string): void {
+    for (const connection of [...this.#connections]) {
+      const hosts = connection.ends.map((end) => end?.host);
+      if (hosts.includes(a) && hosts.includes(b)) this.destroy(connection, hosts.indexOf(a) as 0 | 1, true);
+    }
+  }
+
   /** Unblocks traffic between two hosts in both directions. */
   join(a: string, b: string): void {
     this.#cut.delete(`${a}>${b}`);
@@ -153,10 +168,11 @@ export class SimNetwork {
     const { clock, random } = this.#options;
     for (const part of cutAnywhere(bytes, random, this.#options.torn === true)) {
       const copy = Buffer.from(part);
-      const at = Math.max(connection.arrivesAfterMs[to], clock.nowMs + this.#delay());
+      const { ends, port } = connection;
+      const stalledUntilMs = this.#stalledUntilMs.get(`${ends[from]?.host}>${ends[to]?.host}`) ?? 0;
+      const at = Math.max(connection.arrivesAfterMs[to], stalledUntilMs, clock.nowMs + this.#delay());
       connection.arrivesAfterMs[to] = at;
       connection.wire[to].push(copy);
-      const { ends, port } = connection;
       if (this.#options.observed !== undefined && ends[0] !== null && ends[1] !== null) {
         this.#options.observed({
           from: (ends[from] as StreamEnd).host,
@@ -179,7 +195,7 @@ export class SimNetwork {
     clock.after(at - clock.nowMs, () => this.#break(connection));
   }
 
-  destroy(connection: Connection, from: 0 | 1): void {
+  destroy(connection: Connection, from: 0 | 1, unnoticed = false): void {
     if (!connection.open) return;
     connection.open = false;
     this.#connections.delete(connection);
@@ -187,7 +203,7 @@ export class SimNetwork {
     const other = connection.ends[from === 0 ? 1 : 0];
     const { clock } = this.#options;
     clock.after(0, () => own?.closed());
-    if (other !== null && own !== null && !this.#isCut(own.host, other.host)) {
+    if (other !== null && own !== null && !unnoticed && !this.#isCut(own.host, other.host)) {
       this.#tear(connection, from === 0 ? 1 : 0);
       clock.after(this.#delay(), () => other.closed("connection reset"));
     } else if (other !== null) {

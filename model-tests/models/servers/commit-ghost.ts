@@ -1,0 +1,97 @@
+/** What is committed in a run, which no single server knows. It watches the servers' logs and trees. */
+import type { CommittedTxn, ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
+import { counterOf, epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import { parseMembership, quorumOf } from "../../../src/server/config/ensemble/membership.ts";
+import type { Server } from "../../../src/server/server.ts";
+
+const KINDS: Readonly<Record<number, CommittedTxn["kind"]>> = {
+  [OpCode.createSession]: "open",
+  [OpCode.closeSession]: "close",
+  [OpCode.error]: "error",
+};
+
+export class CommitGhost {
+  readonly log: CommittedTxn[] = [];
+  readonly epochs: ServiceWorld["epochs"][number][] = [];
+  /** Every txn that a server has passed to its log, and the servers on whose disks it has been. */
+  readonly #proposed = new Map<number, { readonly txn: Txn; readonly loggedBy: Set<number> }>();
+  readonly #committed: (txn: CommittedTxn) => void;
+  #voters: readonly number[];
+
+  constructor(voters: readonly number[], committed: (txn: CommittedTxn) => void) {
+    this.#voters = voters;
+    this.#committed = committed;
+  }
+
+  get committedZxid(): number {
+    return Math.max(this.log.at(-1)?.zxid ?? 0, ...this.epochs.map(({ epoch }) => epoch * 2 ** 32));
+  }
+
+  /** To be called for each new process. */
+  watch(server: Server): void {
+    const { storage, replica } = server;
+    const append = storage.append.bind(storage);
+    storage.append = (zxid, entry) => {
+      if (!this.#proposed.has(zxid))
+        this.#proposed.set(zxid, { txn: decodeTxn(Buffer.from(entry)), loggedBy: new Set() });
+      append(zxid, entry);
+    };
+    const deliverTxn = replica.deliverTxn.bind(replica);
+    replica.deliverTxn = (txn, entry) => {
+      this.stepped(server);
+      if (leads(server)) this.#commit(txn.zxid, [...(this.#proposed.get(txn.zxid)?.loggedBy ?? [])]);
+      deliverTxn(txn, entry);
+    };
+  }
+
+  /** To be called after each step of a server. */
+  stepped(server: Server): void {
+    const { serverId } = server.config;
+    for (let zxid = server.storage.durable as number; counterOf(zxid as Zxid) > 0; zxid--) {
+      const loggedBy = this.#proposed.get(zxid)?.loggedBy;
+      if (loggedBy === undefined || loggedBy.has(serverId)) break;
+      loggedBy.add(serverId);
+    }
+    if (!leads(server)) return;
+    const epoch = server.member.peer.context.newEpoch;
+    if (this.epochs.some((known) => known.epoch === epoch)) return;
+    const history = this.#historyUpTo(server.database.lastProcessedZxid);
+    this.epochs.push({ epoch, history });
+    for (const zxid of history) this.#commit(zxid, null);
+  }
+
+  #historyUpTo(last: Zxid): number[] {
+    const before = this.epochs.find(({ epoch }) => epoch === epochOf(last))?.history ?? [];
+    return [...before, ...Array.from({ length: counterOf(last) }, (_, i) => last - counterOf(last) + i + 1)];
+  }
+
+  #commit(zxid: number, loggedBy: readonly number[] | null): void {
+    if (this.log.some((known) => known.zxid === zxid)) return;
+    const { sessionId, cxid, body } = this.#proposed.get(zxid)!.txn;
+    const configurations = [this.#voters];
+    if (body.type === OpCode.reconfig) {
+      this.#voters = quorumOf(parseMembership(String(body.data))!).voters;
+      configurations.push(this.#voters);
+    }
+    const txn: CommittedTxn = {
+      zxid,
+      session: formatSessionId(sessionId),
+      cxid,
+      kind: KINDS[body.type] ?? "write",
+      path: "path" in body ? body.path : "",
+      ephemeral: "ephemeral" in body && body.ephemeral,
+      via: 0,
+      owner: 0,
+      expired: null,
+      loggedBy,
+      configurations,
+    };
+    this.log.push(txn);
+    this.log.sort((a, b) => a.zxid - b.zxid);
+    this.#committed(txn);
+  }
+}
+
+export const leads = (server: Server): boolean => server.member.peer.matches("leading.broadcast");

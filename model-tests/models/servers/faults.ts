@@ -1,0 +1,120 @@
+/** The steps of the search: what can go wrong with whole servers, and what an operator can order. */
+import type { ServerId } from "../../../spec/vocabulary.ts";
+import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
+
+/** The part of a run on which a fault acts. Hosts are `s1` to `s3` and the clients `A` and `B`. */
+export interface FaultTarget {
+  readonly ensemble: SimEnsemble;
+  readonly hosts: readonly string[];
+  start(id: number): void;
+  /** No disk operation that begins from now on completes before this time has passed. */
+  stallDisk(id: number, forMs: number): void;
+  /** The server to which this client is connected; "" if there is none. */
+  serverOf(client: string): string;
+}
+
+export const FAULT_KINDS = ["Crash", "Freeze", "Reset", "Stall", "Partition", "GiveUp", "Transfer", "Stop"] as const;
+
+export interface Fault {
+  readonly kind: (typeof FAULT_KINDS)[number];
+  readonly detail: string;
+  readonly forMs: number;
+  inject(target: FaultTarget): void;
+  /** Called after `forMs`. */
+  heal?(target: FaultTarget): void;
+}
+
+function restart(id: number) {
+  return (target: FaultTarget): void => {
+    if (!target.ensemble.server(id).running) target.start(id);
+  };
+}
+
+/** The machine loses its power, and with it what it has not synced. */
+export const crash = (id: number, forMs: number): Fault => ({
+  kind: "Crash",
+  detail: `s${id}, back after ${forMs} ms`,
+  forMs,
+  inject: ({ ensemble }) => ensemble.server(id).crash(true),
+  heal: restart(id),
+});
+
+/** The process does nothing, while its sockets and timers collect what it will find afterwards. */
+export const freeze = (id: number, forMs: number): Fault => ({
+  kind: "Freeze",
+  detail: `s${id} for ${forMs} ms`,
+  forMs,
+  inject: ({ ensemble }) => ensemble.server(id).pause(),
+  heal: ({ ensemble }) => ensemble.server(id).resume(),
+});
+
+export const reset = (a: string, b: string): Fault => ({
+  kind: "Reset",
+  detail: `the connections between ${a} and ${b}`,
+  forMs: 0,
+  inject: ({ ensemble }) => ensemble.network.reset(a, b),
+});
+
+export const stallLink = (from: string, to: string, forMs: number): Fault => ({
+  kind: "Stall",
+  detail: `what ${from} sends to ${to}, for ${forMs} ms`,
+  forMs,
+  inject: ({ ensemble }) => ensemble.network.stall(from, to, forMs),
+});
+
+export const stallDisk = (id: number, forMs: number): Fault => ({
+  kind: "Stall",
+  detail: `the disk of s${id} for ${forMs} ms`,
+  forMs,
+  inject: (target) => target.stallDisk(id, forMs),
+});
+
+/**
+ * Packets between these hosts and all others vanish: in both directions, or only those that they send. With "noticed",
+ * the others see their connections end, and only these hosts are unaware.
+ */
+export const partition = (hosts: readonly string[], forMs: number, how?: "outgoing" | "noticed"): Fault => {
+  const pairs = (target: FaultTarget) =>
+    hosts.flatMap((a) => target.hosts.filter((b) => !hosts.includes(b)).map((b) => [a, b] as const));
+  const remark = { outgoing: ", only for what it sends", noticed: ", which only the others notice" };
+  return {
+    kind: "Partition",
+    detail: `${hosts.join(" and ")} from the others for ${forMs} ms${how === undefined ? "" : remark[how]}`,
+    forMs,
+    inject(target) {
+      const { network } = target.ensemble;
+      for (const [a, b] of pairs(target)) {
+        network.cut(a, b);
+        if (how !== "outgoing") network.cut(b, a);
+        if (how === "noticed") network.abandon(b, a);
+      }
+    },
+    heal(target) {
+      for (const [a, b] of pairs(target)) target.ensemble.network.join(a, b);
+    },
+  };
+};
+
+/** The client leaves for the next server, and its present one learns nothing of it. */
+export const giveUp = (client: string): Fault => ({
+  kind: "GiveUp",
+  detail: `${client} its connection`,
+  forMs: 0,
+  inject: (target) => target.ensemble.network.abandon(client, target.serverOf(client)),
+});
+
+export const transfer = (successor: number): Fault => ({
+  kind: "Transfer",
+  detail: `the leadership to s${successor}`,
+  forMs: 0,
+  inject: ({ ensemble }) => ensemble.leader()?.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId }),
+});
+
+/** A graceful shutdown takes up to a second. */
+export const stop = (id: number): Fault => ({
+  kind: "Stop",
+  detail: `s${id}, back after 1500 ms`,
+  forMs: 1500,
+  inject: ({ ensemble }) => ensemble.server(id).input({ type: "STOP" }),
+  heal: restart(id),
+});

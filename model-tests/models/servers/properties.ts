@@ -1,0 +1,36 @@
+/** The invariants of spec/invariants that are checked on whole servers, and the situations that a search must reach. */
+import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
+import { SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
+import { SESSION_INVARIANTS } from "../../../spec/invariants/session.invariants.ts";
+import { SYNC_INVARIANTS } from "../../../spec/invariants/sync.invariants.ts";
+import { WATCH_INVARIANTS } from "../../../spec/invariants/watch.invariants.ts";
+
+function only<T extends { readonly name: string }, N extends T["name"]>(all: readonly T[], ...names: readonly N[]) {
+  return all.filter((one): one is Extract<T, { name: N }> => names.includes(one.name as N));
+}
+
+export const INVARIANTS = [
+  ...SERVICE_INVARIANTS,
+  ...only(CLIENT_INVARIANTS, "WritesInOrder", "ZxidNeverFalls", "OnlyCommittedIsSeen"),
+  ...only(SESSION_INVARIANTS, "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
+  ...only(WATCH_INVARIANTS, "EventBeforeReply", "NoWatchIsLost"),
+  ...SYNC_INVARIANTS,
+];
+
+/** No assertion fails, no server reports an error, and no chart gets an event that it does not expect. */
+export const NO_COMPLAINT = "NoComplaint";
+/** Within half a minute after the last fault, all servers serve and all clients are answered or have expired. */
+export const RECOVERS = "Recovers";
+
+export type Goal =
+  | "DIFF"
+  | "TRUNC"
+  | "SNAP"
+  | "a kept connection's write is submitted again"
+  | "the next history answers a kept connection's write"
+  | "a client moves"
+  | "an unanswered write takes effect"
+  | "the lock passes to the other client"
+  | "s1 leads"
+  | "a reconfig is committed"
+  | "the next epoch completes a reconfig";

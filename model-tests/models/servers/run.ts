@@ -1,0 +1,319 @@
+/**
+ * One run of three production servers and two production clients on the simulated host, with faults at given points.
+ * Every message and disk operation takes a millisecond, so the schedule of faults determines everything.
+ */
+import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import type { Report } from "../../../src/common/io/environment.ts";
+import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
+import type { ServerConfig } from "../../../src/server/config/config.ts";
+import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
+import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
+import type { SimServer } from "../../../src/testing/host/sim-server.ts";
+import { configOf } from "../../simulator/world.ts";
+import { CommitGhost, leads } from "./commit-ghost.ts";
+import type { Fault, FaultTarget } from "./faults.ts";
+import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
+import { type Call, ScriptedClient } from "./scripted-client.ts";
+
+export interface Setting {
+  /** Lines of zoo.cfg. */
+  readonly config?: string;
+  /** Whether a follower that is behind gets a snapshot, as it would if the missing txns were many. */
+  readonly snapshots?: boolean;
+  /**
+   * s3 leads. A holds /lock and B waits for it; both watch /a. `at` is a client's first server, `calls` are its batches.
+   */
+  readonly A: ClientScript;
+  readonly B: ClientScript;
+  /** A run lasts at least so long, even if the clients have nothing to do. */
+  readonly lastsMs?: number;
+}
+
+interface ClientScript {
+  readonly at: number;
+  readonly calls: readonly (readonly Call[])[];
+  /** A call that is repeated at an interval until the last fault is over. */
+  readonly repeats?: readonly [call: Call, everyMs: number];
+}
+
+/** A fault, and the number of points since the previous one. A point is the end of a turn in which a server did I/O. */
+export type Placed = readonly [fault: Fault, points: number];
+
+export interface Outcome {
+  readonly violated: readonly string[];
+  readonly reached: ReadonlySet<Goal>;
+  /** For each point after the last fault, the time since that fault. The first is the point of the fault itself. */
+  readonly pointsMs: readonly number[];
+}
+
+const IDS = [1, 2, 3];
+const LIMITS = { servers: IDS.length, tickTimeMs: 1000, initLimit: 5, syncLimit: 5 };
+/** After the last fault, a server may wait in vain for initLimit more than once. */
+const RECOVERY_MS = 30_000;
+/** A sends this request before any fault. */
+const FIRST_XID = 4;
+const configs = new Map<string, readonly ServerConfig[]>();
+
+/** `tell` receives the history of the run, line by line. */
+export function runSchedule(setting: Setting, schedule: readonly Placed[], tell?: (line: string) => void): Outcome {
+  return new Run(setting, tell).play(schedule);
+}
+
+class Run implements FaultTarget {
+  readonly ensemble = new SimEnsemble(1, { minDelayMs: 1, maxDelayMs: 1 });
+  readonly hosts = [...IDS.map((id) => `s${id}`), "A", "B"];
+  readonly #setting: Setting;
+  readonly #tell: ((line: string) => void) | undefined;
+  readonly #ghost = new CommitGhost(IDS, ({ zxid, kind, path, session, cxid, loggedBy }) =>
+    this.#happened(() => {
+      const client = this.#clients.find((it) => it.session === session)?.name ?? "nobody";
+      const what =
+        kind === "write" ? `#${cxid} of ${client} on ${path}` : kind === "close" ? `${client} expires` : "no change";
+      return `${formatZxid(zxid as Zxid)} is committed (${what})${loggedBy ? `, logged by s${loggedBy.join(", s")}` : ""}`;
+    }),
+  );
+  readonly #servers = IDS.map(() => ({
+    state: "",
+    hasWorked: false,
+    diskStalledUntilMs: 0,
+    servedMs: Number.POSITIVE_INFINITY,
+    leaderlessMs: 0,
+    clients: 0,
+  }));
+  readonly #clients: ScriptedClient[] = [];
+  readonly #reached = new Set<Goal>();
+  #violated: string[] = [];
+  #changed = false;
+  #beganMs = Number.POSITIVE_INFINITY;
+  #healedMs = 0;
+  #pointsMs: number[] = [];
+
+  constructor(setting: Setting, tell: ((line: string) => void) | undefined) {
+    this.#setting = setting;
+    this.#tell = tell;
+    const config = `preAllocSize=1\n${setting.config ?? ""}`;
+    const parsed = configs.get(config) ?? IDS.map((id) => configOf(id, IDS, { ...LIMITS, config }));
+    configs.set(config, parsed);
+    for (const [at, server] of this.#servers.entries()) {
+      this.ensemble.add({
+        config: parsed[at]!,
+        startMs: 1,
+        diskDelayMs: () => Math.max(1, server.diskStalledUntilMs - this.#nowMs),
+        observed: (...step) => this.#stepped(...step),
+      });
+    }
+  }
+
+  play(schedule: readonly Placed[]): Outcome {
+    try {
+      this.#setUp();
+      for (const [fault, points] of schedule) {
+        if (!this.#until(() => this.#pointsMs.length > points)) break;
+        this.#inject(fault);
+      }
+      this.#recover();
+    } catch (error) {
+      this.#fail(NO_COMPLAINT, String(error));
+    }
+    const [faultMs = 0] = this.#pointsMs;
+    return { violated: this.#violated, reached: this.#reached, pointsMs: this.#pointsMs.map((ms) => ms - faultMs) };
+  }
+
+  start(id: number): void {
+    const machine = this.ensemble.server(id);
+    machine.start();
+    this.#ghost.watch(machine.server!);
+    this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
+    if (this.#setting.snapshots) Object.defineProperty(machine.server!.replica, "mostLogBytes", { value: 1 });
+  }
+
+  stallDisk(id: number, forMs: number): void {
+    this.#servers[id - 1]!.diskStalledUntilMs = this.#nowMs + forMs;
+  }
+
+  serverOf(client: string): string {
+    return this.#clients.find(({ name }) => name === client)?.server ?? "";
+  }
+
+  get #nowMs(): number {
+    return this.ensemble.clock.nowMs;
+  }
+
+  #setUp(): void {
+    const { ensemble } = this;
+    for (const id of IDS) this.start(id);
+    this.#until(() => ensemble.serving().length === IDS.length);
+    const a = this.#connect("A", ["create /a", "take /lock", "watch /a"]);
+    const b = this.#connect("B", ["sync", "watch /lock", "watch /a"]);
+    this.#beganMs = this.#nowMs;
+    this.#healedMs = this.#nowMs + (this.#setting.lastsMs ?? 0);
+    this.#pointsMs = [this.#nowMs];
+    this.#happened(
+      () => `s${ensemble.leader()?.id} leads; A at ${a.server} holds /lock; B at ${b.server} waits for it`,
+    );
+    this.#begin(a, this.#setting.A);
+    this.#begin(b, this.#setting.B);
+  }
+
+  #begin(client: ScriptedClient, { calls, repeats }: ClientScript): void {
+    client.run(...calls);
+    if (repeats === undefined) return;
+    const [call, everyMs] = repeats;
+    const repeat = (): void => {
+      if (this.#nowMs > this.#healedMs) return;
+      if (client.idle) client.run([call]);
+      this.ensemble.clock.after(everyMs, repeat);
+    };
+    this.ensemble.clock.after(everyMs, repeat);
+  }
+
+  #connect(name: "A" | "B", calls: readonly Call[]): ScriptedClient {
+    const { at } = this.#setting[name];
+    const client = new ScriptedClient({
+      name,
+      servers: [...IDS.slice(at - 1), ...IDS.slice(0, at - 1)],
+      ensemble: this.ensemble,
+      ghost: this.#ghost,
+      acknowledgedZxid: () =>
+        Math.max(0, ...this.#clients.flatMap(({ answers }) => answers.map((it) => (it.wrote ? it.zxid : 0)))),
+      happened: (text) => this.#happened(text),
+    });
+    this.#clients.push(client);
+    client.run(calls);
+    this.#until(() => client.idle);
+    return client;
+  }
+
+  #inject(fault: Fault): void {
+    this.#happened(() => `>>> ${fault.kind} ${fault.detail}`);
+    fault.inject(this);
+    this.#pointsMs = [this.#nowMs];
+    this.#healedMs = Math.max(this.#healedMs, this.#nowMs + fault.forMs);
+    this.ensemble.clock.after(fault.forMs, () => {
+      if (fault.forMs > 0) this.#happened(() => `<<< over: ${fault.kind} ${fault.detail}`);
+      fault.heal?.(this);
+    });
+  }
+
+  /** After the faults, all servers must serve again. Then each client that has its session must get all its events. */
+  #recover(): void {
+    const { ensemble } = this;
+    const isCalm = (): boolean =>
+      this.#nowMs > this.#healedMs &&
+      this.#clients.every(({ idle }) => idle) &&
+      ensemble.servers.every(
+        ({ server }) =>
+          server?.member.peer.state.endsWith(".broadcast") &&
+          server.member.peer.context.newEpoch === this.#ghost.epochs.at(-1)?.epoch &&
+          server.database.lastProcessedZxid >= (this.#ghost.log.at(-1)?.zxid ?? 0),
+      );
+    const isSynced = ({ phase, syncs }: ScriptedClient): boolean =>
+      phase === "expired" || (syncs.at(-1)?.known ?? 0) >= (this.#ghost.log.at(-1)?.zxid ?? 0);
+    do {
+      if (!this.#until(isCalm)) return this.#fail(RECOVERS, "the servers or clients have not recovered");
+      for (const client of this.#clients) client.run(["sync"]);
+    } while (!this.#until(isCalm) || !this.#clients.every(isSynced));
+    for (const client of this.#clients) client.settled = client.phase === "connected";
+    this.#check();
+    this.#noteGoals();
+  }
+
+  /** @returns false if an invariant was violated or the time for recovery is over */
+  #until(condition: () => boolean): boolean {
+    while (this.#violated.length === 0) {
+      if (condition()) return true;
+      if (!this.ensemble.clock.next(this.#healedMs + RECOVERY_MS)) break;
+      if (this.#changed) this.#check();
+    }
+    return false;
+  }
+
+  #stepped({ id, server }: SimServer, input: Input, effects: readonly Effect[]): void {
+    if (server === null) return;
+    const seen = this.#servers[id - 1]!;
+    this.#ghost.stepped(server);
+    for (const effect of effects) {
+      if (effect.type === "report") this.#reported(id, effect.report);
+      else if (!effect.type.startsWith("timer.")) seen.hasWorked = true;
+    }
+    const { state, context } = server.member.peer;
+    if (state !== seen.state) {
+      const [role] = state.split(".");
+      if (leads(server)) this.#happened(() => `s${id} leads epoch ${context.newEpoch}`);
+      else if (state.endsWith(".broadcast")) this.#happened(() => `s${id} follows s${context.leader}`);
+      else if (role !== seen.state.split(".")[0] && role !== "settling")
+        this.#happened(
+          () => `s${id} ${role === "looking" || role === "recovering" ? `is ${role}` : `elects s${context.leader}`}`,
+        );
+      if (state.endsWith(".broadcast")) seen.servedMs = Number.POSITIVE_INFINITY;
+      else seen.servedMs = Math.min(seen.servedMs, this.#nowMs);
+      seen.state = state;
+    }
+    if (input.type !== "TURN_ENDED") return;
+    if (seen.hasWorked) this.#pointsMs.push(this.#nowMs);
+    seen.hasWorked = false;
+    seen.leaderlessMs = Math.max(0, this.#nowMs - seen.servedMs);
+    seen.clients =
+      seen.leaderlessMs === 0 ? 0 : [...server.service.connections()].filter((it) => isServed[it.state]).length;
+    this.#changed ||= seen.clients > 0;
+  }
+
+  #reported(id: number, { level, message, data }: Report): void {
+    if (level === "error" || message.startsWith("an event that its chart"))
+      return this.#fail(NO_COMPLAINT, `s${id} reports: ${message} ${JSON.stringify(data)}`);
+    if (message !== "synchronizing a learner" || this.#nowMs < this.#beganMs) return;
+    const how = data?.["plan"] as "DIFF" | "TRUNC" | "SNAP";
+    this.#reached.add(how);
+    this.#happened(() => `s${id} synchronizes s${data?.["sid"]} by ${how}`);
+  }
+
+  #happened(text: () => string): void {
+    this.#changed = true;
+    if (this.#tell !== undefined && this.#nowMs >= this.#beganMs)
+      this.#tell(`${String(Math.round(this.#nowMs - this.#beganMs)).padStart(8)} ms  ${text()}`);
+  }
+
+  #check(): void {
+    this.#changed = false;
+    const { log, epochs, committedZxid } = this.#ghost;
+    const clients = this.#clients;
+    const answered = clients.flatMap(({ syncs }) => syncs);
+    const world = { log, changes: log, epochs, committedZxid, clients, answered, servers: this.#servers };
+    for (const { name, sentence, holds } of INVARIANTS) if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
+  }
+
+  #fail(property: string, reason: string): void {
+    if (property === RECOVERS && this.#violated.length > 0) return;
+    this.#violated.push(property);
+    this.#happened(() => `${property} FAILS; ${reason}`);
+  }
+
+  #noteGoals(): void {
+    const { log, epochs } = this.#ghost;
+    const [a, b] = this.#clients as [ScriptedClient, ScriptedClient];
+    const reach = (goal: Goal, isReached: boolean): void => void (isReached && this.#reached.add(goal));
+    const kept = epochs.length > 1 && a.connections === 1 ? a.answers.filter(({ wrote }) => wrote) : [];
+    const isWritten = ({ xid }: { xid: number }) =>
+      log.some(({ kind, session, cxid }) => kind === "write" && session === a.session && cxid === xid);
+    reach(
+      "a kept connection's write is submitted again",
+      kept.some(({ xid, zxid }) => xid === FIRST_XID && epochOf(zxid as Zxid) > 1),
+    );
+    reach(
+      "the next history answers a kept connection's write",
+      kept.some(({ zxid }) => log.find((txn) => txn.zxid === zxid)?.loggedBy === null),
+    );
+    reach("a client moves", a.connections > 1);
+    reach("an unanswered write takes effect", a.unanswered.some(isWritten));
+    reach("the lock passes to the other client", b.hasLock);
+    reach("s1 leads", this.ensemble.leader()?.id === 1);
+    reach(
+      "a reconfig is committed",
+      log.some(({ configurations }) => configurations.length > 1),
+    );
+    reach(
+      "the next epoch completes a reconfig",
+      log.some(({ configurations, loggedBy }) => configurations.length > 1 && loggedBy === null),
+    );
+  }
+}

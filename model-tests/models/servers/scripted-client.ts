@@ -1,0 +1,182 @@
+/** Production's client core with a script. It remembers what it was told, for the invariants. */
+import type { Answer } from "../../../spec/invariants/service.invariants.ts";
+import { formatSessionId, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
+import { Request } from "../../../src/client/connection/request.ts";
+import type { ClientIoEffect } from "../../../src/client/io.ts";
+import type { ReplyInfo } from "../../../src/client/observer.ts";
+import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { ReconfigRequest } from "../../../src/common/protocol/records.ts";
+import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
+import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
+import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
+import { create, exists, getData, type RawRequest, setData, sync } from "../../../src/testing/support/raw-requests.ts";
+import type { CommitGhost } from "./commit-ghost.ts";
+
+export const SESSION_TIMEOUT_MS = 3000;
+
+const remove = (id: number): RawRequest => [
+  OpCode.reconfig,
+  (writer) =>
+    ReconfigRequest.write(writer, { joiningServers: null, leavingServers: `${id}`, newMembers: null, curConfigId: -1 }),
+];
+
+const CALLS = {
+  "create /a": create("/a"),
+  "set /a": setData("/a", "x"),
+  "get /a": getData("/a"),
+  "watch /a": getData("/a", true),
+  sync: sync("/"),
+  "take /lock": create("/lock", { flags: 1 }),
+  "watch /lock": exists("/lock", true),
+  "remove s1": remove(1),
+  "remove s2": remove(2),
+  "remove s3": remove(3),
+} as const satisfies Record<string, RawRequest>;
+
+export type Call = keyof typeof CALLS;
+
+export interface ScriptedClientOptions {
+  readonly name: string;
+  /** Ids of the servers, in the order in which they are tried. */
+  readonly servers: readonly number[];
+  readonly ensemble: SimEnsemble;
+  readonly ghost: CommitGhost;
+  /** The greatest zxid with which any client's write has been acknowledged. */
+  acknowledgedZxid(): number;
+  /** Something has happened that an invariant may depend on. */
+  happened(text: () => string): void;
+}
+
+export class ScriptedClient {
+  readonly name: string;
+  readonly honest = true;
+  readonly answers: Answer[] = [];
+  readonly unanswered: { readonly xid: number; readonly connection: number }[] = [];
+  readonly syncs: { readonly acknowledgedBefore: number; readonly known: number }[] = [];
+  watches: { readonly path: string; readonly since: number }[] = [];
+  /** The greatest zxid in a reply or an event. */
+  seenZxid = 0;
+  wentBack = false;
+  toldMoved = false;
+  late = false;
+  /** Whether its server has applied everything and it has read everything. */
+  settled = false;
+  hasLock = false;
+  readonly #options: ScriptedClientOptions;
+  readonly #core: ConnectionCore;
+  readonly #pending = new Map<number, { readonly call: Call; readonly acknowledgedBefore: number }>();
+  #batches: (readonly Call[])[] = [];
+
+  constructor(options: ScriptedClientOptions) {
+    const { name, ensemble, happened } = options;
+    this.name = name;
+    this.#options = options;
+    const world = ensemble.clientWorld({ host: () => name });
+    let perform = (_: ClientIoEffect): void => {};
+    this.#core = new ConnectionCore({
+      servers: options.servers.map((id) => ({ host: `s${id}`, port: CLIENT_PORT })),
+      shuffle: false,
+      chroot: "",
+      timeoutMs: SESSION_TIMEOUT_MS,
+      readOnly: false,
+      maxFrameBytes: 1_000_000,
+      backoff: { firstMs: 25, longestMs: 200 },
+      session: undefined,
+      environment: world.environment,
+      perform: (effect) => perform(effect),
+      deliver: () => {},
+      stateChanged: () => {},
+      report: () => {},
+      observer: {
+        replied: (reply) => this.#replied(reply),
+        notified: ({ type, path }, zxid) => this.#notified(type, path ?? "", zxid),
+        stateChanged: (phase, { server }) => happened(() => `${name} is ${phase}${server && ` (${hostOf(server)})`}`),
+      },
+    });
+    perform = world.open(this.#core);
+    this.#core.start();
+  }
+
+  get phase(): string {
+    return this.#core.phase;
+  }
+
+  get session(): string {
+    return formatSessionId(this.#core.connection.sessionId);
+  }
+
+  /** The host that it is connected to; "" if there is none. */
+  get server(): string {
+    return hostOf(this.#core.connection.server);
+  }
+
+  /** Number of connections that have served it. */
+  get connections(): number {
+    return this.#core.connection.generation;
+  }
+
+  /** Whether it has nothing left to do. */
+  get idle(): boolean {
+    return this.phase === "expired" || (this.phase === "connected" && this.#pending.size + this.#batches.length === 0);
+  }
+
+  /** The calls of a batch are sent together, when all earlier ones have been answered or lost. */
+  run(...batches: readonly (readonly Call[])[]): void {
+    this.#batches.push(...batches);
+    this.#continue();
+  }
+
+  #continue(): void {
+    if (this.#pending.size > 0) return;
+    for (const call of this.#batches.shift() ?? []) this.#call(call);
+  }
+
+  #call(call: Call): void {
+    if (this.phase === "expired") return;
+    const [op, write] = CALLS[call];
+    const [verb, path = null] = call.split(" ");
+    const request = verb === "watch" ? new Request(op, path, () => {}, "data") : new Request(op, path);
+    const writer = this.#core.open(request);
+    if (writer === null) return;
+    write(writer);
+    this.#core.seal(request);
+    this.#pending.set(request.xid, { call, acknowledgedBefore: this.#options.acknowledgedZxid() });
+    this.#options.happened(() => `${this.name} asks #${request.xid} ${call}`);
+  }
+
+  #replied({ xid, op, err, zxid, generation: connection }: ReplyInfo): void {
+    const { ghost, ensemble, happened } = this.#options;
+    const { call, acknowledgedBefore } = this.#pending.get(xid) ?? {};
+    if (call === undefined) return;
+    this.#pending.delete(xid);
+    // The core is in the middle of its own step.
+    ensemble.clock.after(0, () => this.#continue());
+    happened(() => `${this.name} gets #${xid} ${errorName(err)}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`);
+    if (zxid < 0) return void this.unanswered.push({ xid, connection });
+    const succeeded = err === ErrorCode.OK;
+    this.wentBack ||= zxid < (this.answers.at(-1)?.zxid ?? 0);
+    this.toldMoved ||= err === ErrorCode.SESSIONMOVED;
+    this.seenZxid = Math.max(this.seenZxid, zxid);
+    this.answers.push({ xid, connection, zxid, wrote: succeeded && kindOf(op) === RequestKind.write });
+    this.late ||= this.watches.some(({ path, since }) =>
+      ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),
+    );
+    if (!succeeded) return;
+    if (call === "sync") this.syncs.push({ acknowledgedBefore: acknowledgedBefore!, known: zxid });
+    if (call === "watch /a" && this.watches.length === 0) this.watches = [{ path: "/a", since: zxid }];
+    if (call === "take /lock") this.hasLock = true;
+  }
+
+  /** It watches /a again, and takes the lock when that is free. */
+  #notified(type: string, path: string, zxid: number): void {
+    const { ensemble, happened } = this.#options;
+    happened(() => `${this.name} sees ${type} ${path}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`);
+    this.seenZxid = Math.max(this.seenZxid, zxid);
+    this.watches = this.watches.filter((watch) => watch.path !== path);
+    ensemble.clock.after(0, () => this.#call(path === "/a" ? "watch /a" : "take /lock"));
+  }
+}
+
+const hostOf = (address: string): string => address.replace(/:.*/, "");
