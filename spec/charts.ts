@@ -22,10 +22,12 @@ import {
   PEER_EVENTS,
   RECOVERY_EVENTS,
   SERVER_CONNECTION_EVENTS,
+  SERVING_EVENTS,
   SESSION_EVENTS,
   TRANSFER_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
+import { servingMachine } from "./serving/serving.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
 
@@ -81,6 +83,12 @@ export const charts: readonly Chart[] = [
     title: "How a leader passes the leadership on, and how a server stops; one per server.",
     machine: leadershipTransferMachine,
     sources: TRANSFER_EVENTS,
+  },
+  {
+    role: "Sessions",
+    title: "What a server does with its clients while its roles come and go; one per server.",
+    machine: servingMachine,
+    sources: SERVING_EVENTS,
   },
   {
     role: "Sessions",

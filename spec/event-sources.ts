@@ -10,6 +10,7 @@ import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts"
 import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
+import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
 
@@ -140,6 +141,14 @@ export const TRANSFER_EVENTS: Sources<TransferEvent> = {
   STOP: "inside",
   QUORUM_UNREACHABLE: "wire",
   CLIENTS_DISCONNECTED: "wire",
+};
+
+export const SERVING_EVENTS: Sources<ServingEvent> = {
+  ROLE_STARTED: "inside",
+  ROLE_ENDING: "inside",
+  LEADER_LOST: "inside",
+  ROLE_ENDED: "inside",
+  TXN_APPLIED: "inside",
 };
 
 export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {

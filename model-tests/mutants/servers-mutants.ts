@@ -35,6 +35,7 @@ interface Deletion extends Edit {
   readonly faults: number;
 }
 
+const SERVING_CHART = "spec/serving/serving.machine.js";
 const REQUESTS = "src/server/requests";
 const REPLICATION = "src/server/replication";
 
@@ -42,9 +43,9 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   {
     name: "replies to uncommitted txns are not held back",
     story: "A follower applies what it has logged when the next role begins, and the next leader may truncate it.",
-    file: `${REQUESTS}/client-service.js`,
-    before: "this.#holdsOutput = true;",
-    after: ";",
+    file: SERVING_CHART,
+    before: 'TXN_APPLIED: "held"',
+    after: "...applied",
     bounds: TWO_CRASHES,
     killer: "AcknowledgedIsCommitted",
     faults: 1,
@@ -52,9 +53,9 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   {
     name: "a server without a leader keeps its clients",
     story: "They would read an old tree until their leases end.",
-    file: `${REQUESTS}/client-service.js`,
-    before: "nowMs > this.#sessionsWaitMs",
-    after: "false",
+    file: SERVING_CHART,
+    before: 'after: { keep: { target: "closed", actions: effect("clients.drop") } },',
+    after: "",
     bounds: LEADERLESS,
     killer: "LeaderlessServerLetsGo",
     faults: 2,
@@ -91,12 +92,12 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   },
   {
     name: "clients stay through a snapshot",
-    story: "The changes in a snapshot fire no watches.",
+    story: "A write that is in the snapshot is submitted again, and its changes fire no watches.",
     file: `${REPLICATION}/peer.js`,
     before: /clients\.close\(\);\s+return roles\.learner\?\.receiveSnapshot/,
     after: "return roles.learner?.receiveSnapshot",
     bounds: SNAPSHOT,
-    killer: "EventBeforeReply",
+    killer: "WritesInOrder",
     faults: 2,
   },
   {
@@ -186,7 +187,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: "leader.broadcast?.propose(this.#last.proposal, this.#last.to);",
     after: ";",
     bounds: TRANSFER,
-    killer: "NoComplaint",
+    killer: "AcknowledgedIsCommitted",
     faults: 2,
   },
   {
@@ -210,14 +211,24 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     faults: 1,
   },
   {
-    name: "a server serves a client that has seen more",
-    story: "The client's next read goes back in time.",
-    file: `${REQUESTS}/connection/session-opening.js`,
-    before: "decoder.end, database.lastProcessedZxid,",
-    after: "decoder.end, Infinity,",
-    bounds: ANY_FAULT,
-    killer: "ZxidNeverFalls",
-    faults: 1,
+    name: "held output is sent before its connection is closed",
+    story: "The truncation that closes the connection removes the txn which the reply shows.",
+    file: `${REQUESTS}/client-service.js`,
+    before: /this\.#connections\.flush\(effects, this\.#holds\);\s+this\.chart/,
+    after: "this.#connections.flush(effects, () => false); this.chart",
+    bounds: TRUNCATION,
+    killer: "AcknowledgedIsCommitted",
+    faults: 4,
+  },
+  {
+    name: "a move is answered before it is committed",
+    story: "The leader dies, and the next one takes a write of the older connection.",
+    file: `${REPLICATION}/leader/primary.js`,
+    before: "this.syncFor(() => answer(valid));",
+    after: "answer(valid);",
+    bounds: LATE_WRITE,
+    killer: "NoWriteReturns",
+    faults: 3,
   },
 ];
 

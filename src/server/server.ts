@@ -109,8 +109,18 @@ export class Server implements OperatedServer {
     this.database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
     const report: Reporter = (line) => void this.#effects.push({ type: "report", report: line });
     this.#audit = options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
+    const timer = (id: string, delayMs: number | null): void => {
+      this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
+    };
+    const unexpected = (chart: string, state: string, event: string): void => {
+      this.counters.unexpectedEvents++;
+      tracer?.unexpected(chart, state, event);
+      report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
+    };
+    const charts = new ChartRunners({ timer, unexpected, stepped });
     let words: FourLetterWords | undefined;
     this.service = new ClientService({
+      charts,
       database: this.database,
       environment,
       cryptography: options.cryptography,
@@ -147,15 +157,6 @@ export class Server implements OperatedServer {
       environment,
       tracer,
     });
-    const timer = (id: string, delayMs: number | null): void => {
-      this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
-    };
-    const unexpected = (chart: string, state: string, event: string): void => {
-      this.counters.unexpectedEvents++;
-      tracer?.unexpected(chart, state, event);
-      report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
-    };
-    const charts = new ChartRunners({ timer, unexpected, stepped });
     const shared = { config, service: this.service, environment, report, effects: () => this.#effects };
     this.member = new EnsembleMember({
       ...shared,
@@ -254,6 +255,7 @@ export class Server implements OperatedServer {
     this.member.ports.open("client");
     if (secureClientPort !== null)
       effects.push({ type: "listen", port: "secureClient", host: secureClientPortAddress, number: secureClientPort });
+    this.service.chart.start();
     this.transfer.chart.start();
     this.member.start();
     this.#audit?.server("serverStart", "success");
@@ -305,6 +307,7 @@ export class Server implements OperatedServer {
       case LEASE_CHECK:
         return;
       default:
+        if (id.startsWith("serving:")) return this.service.chart.fire(id);
         return id.startsWith("transfer:") ? this.transfer.chart.fire(id) : this.member.fire(id);
     }
   }

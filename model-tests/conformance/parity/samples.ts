@@ -13,6 +13,7 @@ import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
+import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
@@ -140,6 +141,11 @@ const login = samples(
   },
 );
 
+const serving = samples(servingMachine, record({ leaderServes: fc.boolean() }), {
+  ROLE_STARTED: record({ mode: pick("leader", "follower", "read-only"), epoch }),
+  LEADER_LOST: record({ keepMs: fc.constant(1000) }),
+});
+
 const clientConnection = samples(
   clientConnectionMachine,
   record({ timeoutMs: fc.constant(30_000), servers: pick(1, 3) }),
@@ -199,6 +205,7 @@ const all = [
   transfer,
   recovery,
   clientConnection,
+  serving,
   samples(serverConnectionMachine, none, {}),
   samples(sessionMachine, none, {}),
 ];

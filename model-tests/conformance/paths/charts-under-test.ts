@@ -10,6 +10,7 @@ import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.m
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
+import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
 import type { Alphabet } from "./pair-graph.ts";
@@ -28,6 +29,7 @@ import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./r
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
+import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
 import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
 
@@ -230,6 +232,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
       transferSetting("with two followers", 75, { dispensable: true }),
       transferSetting("with the successor alone", 70, { dispensable: false }),
     ],
+  },
+  {
+    machine: servingMachine,
+    settings: [true, false].map((leaderServes) => ({
+      name: `with leaderServes=${leaderServes ? "yes" : "no"}`,
+      leastPairs: 40,
+      input: { leaderServes },
+      alphabet: servingAlphabet,
+      rig: () => new ServingRig(leaderServes),
+    })),
   },
   {
     machine: sessionMachine,

@@ -150,7 +150,7 @@ export class Life implements Surroundings {
       this.refuse(
         "readable",
         `a chart named ${name}`,
-        "peer, election, recovery, observed, transfer, learner.N or login.PORT.N",
+        "peer, election, recovery, observed, serving, transfer, learner.N or login.PORT.N",
       );
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
@@ -459,7 +459,7 @@ function describe(line: TraceLine): string {
 /** The chart for a name. */
 function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
-  if (chart === "peer" || chart === "election" || chart === "recovery") return chart;
+  if (chart === "peer" || chart === "election" || chart === "recovery" || chart === "serving") return chart;
   if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;

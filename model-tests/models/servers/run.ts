@@ -285,6 +285,7 @@ class Run implements FaultTarget {
   #fail(property: string, reason: string): void {
     if (property === RECOVERS && this.#violated.length > 0) return;
     this.#violated.push(property);
+    this.#beganMs = Math.min(this.#beganMs, this.#nowMs);
     this.#happened(() => `${property} FAILS; ${reason}`);
   }
 

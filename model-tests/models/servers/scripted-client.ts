@@ -6,12 +6,12 @@ import { Request } from "../../../src/client/connection/request.ts";
 import type { ClientIoEffect } from "../../../src/client/io.ts";
 import type { ReplyInfo } from "../../../src/client/observer.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ReconfigRequest } from "../../../src/common/protocol/records.ts";
 import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
-import { create, exists, getData, type RawRequest, setData, sync } from "../../../src/testing/support/raw-requests.ts";
+import { addWatch, create, exists, getData, type RawRequest, setData, sync } from "../../../src/testing/support/raw-requests.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 
 export const SESSION_TIMEOUT_MS = 3000;
@@ -27,6 +27,7 @@ const CALLS = {
   "set /a": setData("/a", "x"),
   "get /a": getData("/a"),
   "watch /a": getData("/a", true),
+  "follow /a": addWatch("/a", AddWatchMode.persistent),
   sync: sync("/"),
   "take /lock": create("/lock", { flags: 1 }),
   "watch /lock": exists("/lock", true),
@@ -137,7 +138,8 @@ export class ScriptedClient {
     if (this.phase === "expired") return;
     const [op, write] = CALLS[call];
     const [verb, path = null] = call.split(" ");
-    const request = verb === "watch" ? new Request(op, path, () => {}, "data") : new Request(op, path);
+    const kind = verb === "watch" ? "data" : verb === "follow" ? "persistent" : null;
+    const request = new Request(op, path, kind && (() => {}), kind);
     const writer = this.#core.open(request);
     if (writer === null) return;
     write(writer);

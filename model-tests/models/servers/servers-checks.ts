@@ -131,7 +131,7 @@ export const LATE_WRITE: ServersBounds = {
 /** The holder of the lock is on the wrong side of a partition, while events keep coming. */
 const cutOff = (at: number): ServersBounds => ({
   name: at === 3 ? "lock at the leader" : "lock at a follower",
-  A: { at, calls: [] },
+  A: { at, calls: [["follow /a"]] },
   B: { at: 2, calls: [], repeats: ["set /a", 500] },
   lastsMs: 1100,
   stages: [

@@ -15,7 +15,7 @@ import type { Upstream, WriteRequest } from "../../../src/server/requests/upstre
 import type { ApplyResult } from "../../../src/server/tree/apply-result.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
-import { CONFIG, FakeTime } from "../../../src/testing/support/standalone-server.ts";
+import { CONFIG, chartsWithoutTimers, FakeTime } from "../../../src/testing/support/standalone-server.ts";
 import type { Core } from "./replayed-part.ts";
 
 export const FIRST_EPOCH = 1;
@@ -84,6 +84,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
     this.serverId = id as ServerId;
     this.#hand = rules.hand;
     this.#service = new ClientService({
+      charts: chartsWithoutTimers(),
       database: this.#database,
       environment: new FakeTime(),
       cryptography: simCryptography,
@@ -93,6 +94,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
       fourLetterWord: () => null,
       audit: null,
     });
+    this.#service.chart.start();
     this.#service.open(this, FIRST_EPOCH);
   }
 
@@ -149,7 +151,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
       case "revalidated":
         return service.revalidated(sessionOf(event.session), event.valid);
       case "restart":
-        service.suspend(Number.POSITIVE_INFINITY, effects);
+        service.suspend(Number.POSITIVE_INFINITY);
         for (const hex of event.lacks) this.#commit(hex);
         service.open(this, event.epoch);
     }

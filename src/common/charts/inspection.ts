@@ -8,6 +8,7 @@ import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-tra
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
+import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { ChartContent } from "./chart-trace.ts";
 
@@ -18,6 +19,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,
   election: electionMachine,
   recovery: recoveryMachine,
+  serving: servingMachine,
   learner: learnerHandlerMachine,
   observed: observedServerMachine,
   transfer: leadershipTransferMachine,

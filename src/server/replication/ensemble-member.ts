@@ -399,7 +399,7 @@ export class EnsembleMember {
     const reconfiguration = this.#reconfiguration;
     return {
       open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
-      suspend: (untilMs) => service.suspend(untilMs, effects()),
+      suspend: (keepMs) => service.suspend(keepMs),
       openReadOnly: () => service.openReadOnly(self),
       close: () => service.close(effects()),
       synced: () => service.synced(),

@@ -244,7 +244,7 @@ export class Peer {
 
   #keepClients(): void {
     const { world } = this;
-    world.clients.suspend(world.nowMs() + KEEP_CLIENTS_MS[world.kind]);
+    world.clients.suspend(KEEP_CLIENTS_MS[world.kind]);
   }
 
   /** Memory and disk contain the same txns, so this server may take part in elections again. */

@@ -127,8 +127,8 @@ export interface RoleClients {
   open(upstream: Upstream, epoch: Epoch, proposedUpTo?: Zxid): void;
   /** Clients that allow read-only servers read this server's tree; no client can write. */
   openReadOnly(): void;
-  /** The role ends: clients keep their connections until the next `open`, at most until then (monotonic ms). */
-  suspend(untilMs: number): void;
+  /** The role ends: clients keep their connections until the next `open`, at most for so many ms. */
+  suspend(keepMs: number): void;
   /** Disconnects all clients. */
   close(): void;
   synced(): void;

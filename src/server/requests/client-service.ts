@@ -1,3 +1,6 @@
+import { type ServingEffect, type ServingHot, servingMachine } from "../../../spec/serving/serving.machine.ts";
+import type { Charts, RunningChart } from "../../common/charts/chart-runners.ts";
+import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Effects, RemoteAddress, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
@@ -24,6 +27,7 @@ import { LocalSessions } from "./write/local-sessions.ts";
 import { ReadOnlyUpstream } from "./write/read-only-upstream.ts";
 
 export interface ClientServiceOptions extends ServingOptions {
+  readonly charts: Charts;
   readonly cryptography: Cryptography;
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
@@ -32,21 +36,22 @@ export interface ClientServiceOptions extends ServingOptions {
 /** A timer whose only purpose is to cause another turn. */
 export const NEXT_TURN = "next turn";
 
-/**
- * Time in ms that new clients wait for a leader. An election among running servers takes less; after this time, new
- * clients are disconnected.
- */
-const NEWCOMERS_WAIT_MS = 250;
+/** The chart's hot event. */
+interface ServingFunctions {
+  TXN_APPLIED(txn: Txn, result: ApplyResult): void;
+}
 
 /**
  * All client connections of one server: reads requests, writes replies and watch events (NIOServerCnxn,
  * ZooKeeperServer). It consists of `Connections` (all connections and their chart steps), `SessionOpening` (until a session
- * is established), and `Requests` (afterwards).
+ * is established), and `Requests` (afterwards). The serving chart decides what they do between two roles.
  */
 export class ClientService {
   /** The watches of this server's clients, which the database triggers. */
   readonly watches: WatchTable<ClientConnection>;
   readonly memory: ClientMemory;
+  /** Must be started before anything else is called. */
+  readonly chart: RunningChart<typeof servingMachine, ServingFunctions>;
   readonly #options: ClientServiceOptions;
   readonly #notifications: Notifications;
   readonly #authentication: Authentication;
@@ -62,22 +67,11 @@ export class ClientService {
    * a leader.
    */
   #locals: LocalSessions | null;
+  /** The last role that has started, and what the requests are passed to while it lasts. */
+  #role: Upstream | null = null;
   #upstream: Upstream | null = null;
-  /**
-   * Monotonic time in ms until which established sessions and new clients wait for the next role; infinity if none is
-   * awaited.
-   */
-  #sessionsWaitMs = Number.POSITIVE_INFINITY;
-  #newcomersWaitMs = Number.POSITIVE_INFINITY;
-  /** Epoch of the last role. */
-  #epoch: number | null = null;
   /** The last txn that was proposed before the role started to serve. */
   #proposedUpTo: Zxid = ZERO_ZXID;
-  /**
-   * Txns were applied that no leader has committed yet. Replies and events that reflect them are held back until a
-   * leader has done so.
-   */
-  #holdsOutput = false;
 
   constructor(options: ClientServiceOptions) {
     const { config, counters, database, report } = options;
@@ -118,9 +112,17 @@ export class ClientService {
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
     this.#leases = new Leases(options, this.#connections);
-    this.#openings = new SessionOpening(options, this.#connections, this.#leases, this.#requests.orphans);
+    this.#openings = new SessionOpening(options, this.#connections, this.#leases, this.#requests.orphans, () => this.chart.matches("leaderless.newcomers.waiting") || this.chart.matches("serving.paused.waiting"));
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
+    this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(servingMachine, {
+      name: "serving",
+      input: () => ({ leaderServes: config.leaderServes }),
+      perform: (effect) => this.#perform(effect),
+      handlers: (): HandlersOf<ServingHot, ServingFunctions> => ({
+        "clients.committed": (txn, result) => this.#committed(txn, result),
+      }),
+    });
   }
 
   // ---- sockets
@@ -190,8 +192,6 @@ export class ClientService {
    */
   flush(effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
-    if (nowMs > this.#sessionsWaitMs) this.#dropAll();
-    else if (nowMs > this.#newcomersWaitMs) this.#dropNewcomers();
     const hasSlices = this.#openings.words.endTurn(nowMs, effects);
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     // Nothing else may cause another turn: a client with many requests is not read, and waits for its answers.
@@ -214,47 +214,19 @@ export class ClientService {
    * committed.
    */
   open(role: Upstream, epoch = 0, proposedUpTo: Zxid = ZERO_ZXID): void {
-    // Its clients of the time as a follower are still connected.
-    if (role.mode === "leader" && !this.#options.config.leaderServes) this.#dropAll();
-    // The leader of an epoch in between may have been Apache's, which does not record that sessions move.
-    if (epoch > (this.#epoch ?? epoch) + 1 && this.#connections.bySession.size > 0) this.#dropAll();
-    this.#locals = this.#keptLocals ?? (role.mode === "read-only" ? this.#localSessions() : null);
-    const upstream = this.#locals?.serve(role) ?? role;
-    const newEpoch = epoch !== this.#epoch;
-    this.#epoch = epoch;
+    this.#role = role;
     this.#proposedUpTo = proposedUpTo;
-    this.#upstream = upstream;
-    this.#holdsOutput = false;
-    this.#sessionsWaitMs = Number.POSITIVE_INFINITY;
-    this.#newcomersWaitMs = Number.POSITIVE_INFINITY;
-    this.#leases.serve(upstream);
-    this.#requests.open(upstream, newEpoch);
-    const { orphans } = this.#requests;
-    // In a new epoch, writes to the last leader that are not committed by now never will be.
-    if (!newEpoch) this.#locals?.lostWritesOf(orphans.keys());
-    orphans.clear();
-    this.#openings.open(upstream, newEpoch);
+    this.chart.send({ type: "ROLE_STARTED", mode: role.mode, epoch });
   }
 
-  /**
-   * The role has ended, and another may soon start: established sessions remain connected. Reads continue while
-   * their leases last. Writes wait for `open`, at most until `untilMs` (monotonic).
-   */
-  suspend(untilMs: number, effects: Effects): void {
-    const nowMs = this.#options.environment.monotonicMs();
-    if (untilMs < nowMs) return this.close(effects);
-    this.#sessionsWaitMs = untilMs;
-    this.#newcomersWaitMs = nowMs + NEWCOMERS_WAIT_MS;
-    this.#upstream = null;
-    this.#leases.serve(null);
-    this.#openings.suspend(this.#newcomersWaitMs);
-    this.#requests.suspend();
+  /** The role has ended, and another may soon start: established sessions remain connected for so many ms. */
+  suspend(keepMs: number): void {
+    this.chart.send({ type: "LEADER_LOST", keepMs });
   }
 
   /** The role will end as soon as all requests are `answered`: until the next one, new writes and new clients wait. */
   pauseRequests(): void {
-    this.#openings.suspend(this.#options.environment.monotonicMs() + NEWCOMERS_WAIT_MS);
-    this.#requests.suspend();
+    this.chart.send({ type: "ROLE_ENDING" });
   }
 
   /** Whether the ensemble has answered every write and every request for a session that was sent to it. */
@@ -296,14 +268,17 @@ export class ClientService {
   close(effects: Effects): void {
     this.#notifications.endTurn(this.#overflowed);
     this.#connections.flush(effects, this.#holds);
-    this.#upstream = null;
-    this.#dropAll();
+    this.chart.send({ type: "ROLE_ENDED" });
     this.#connections.takeEffects(effects);
   }
 
   /** Called after `Database.apply`, in zxid order. `result` is used only during the call. */
   committed(txn: Txn, result: ApplyResult): void {
-    if (this.#upstream === null) this.#holdsOutput = true;
+    if (this.chart.hot.TXN_APPLIED === undefined) this.chart.send({ type: "TXN_APPLIED" });
+    this.chart.hot.TXN_APPLIED?.(txn, result);
+  }
+
+  #committed(txn: Txn, result: ApplyResult): void {
     if (isSessionMove(txn)) return this.#openings.moved(txn.sessionId, txn.zxid);
     const connection = this.#connections.bySession.get(txn.sessionId);
     this.#requests.scheduler.applied(connection);
@@ -384,20 +359,46 @@ export class ClientService {
     });
   }
 
-  #dropNewcomers(): void {
-    this.#newcomersWaitMs = Number.POSITIVE_INFINITY;
-    this.#openings.close();
-    this.#connections.dropNewcomers();
+  #perform(effect: ServingEffect): void {
+    switch (effect.type) {
+      case "requests.open":
+        return this.#serve(this.#role!, effect.newEpoch);
+      case "requests.pause":
+        this.#openings.suspend();
+        return this.#requests.suspend();
+      case "role.forget":
+        this.#role = null;
+        this.#upstream = null;
+        return this.#leases.serve(null);
+      case "newcomers.drop":
+        return this.#connections.dropNewcomers();
+      case "clients.drop":
+        return this.#dropAll();
+      case "sessions.drop":
+        if (this.#connections.bySession.size > 0) this.#dropAll();
+        return;
+      default:
+        effect satisfies never;
+    }
+  }
+
+  #serve(role: Upstream, newEpoch: boolean): void {
+    this.#locals = this.#keptLocals ?? (role.mode === "read-only" ? this.#localSessions() : null);
+    const upstream = this.#locals?.serve(role) ?? role;
+    this.#upstream = upstream;
+    this.#leases.serve(upstream);
+    this.#requests.open(upstream, newEpoch);
+    const { orphans } = this.#requests;
+    // In a new epoch, writes to the last leader that are not committed by now never will be.
+    if (!newEpoch) this.#locals?.lostWritesOf(orphans.keys());
+    orphans.clear();
+    this.#openings.open(upstream, newEpoch);
   }
 
   #dropAll(): void {
-    this.#sessionsWaitMs = Number.POSITIVE_INFINITY;
-    this.#newcomersWaitMs = Number.POSITIVE_INFINITY;
     this.#connections.dropAll();
-    // No client is connected, so there is no output to hold back.
-    this.#holdsOutput = false;
     this.#leases.serve(null);
-    this.#openings.close();
+    this.#openings.suspend();
     this.#locals?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }
@@ -441,7 +442,7 @@ export class ClientService {
   }
 
   readonly #holds = (connection: ClientConnection): boolean =>
-    this.#holdsOutput || this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
+    this.chart.matches("leaderless.output.held") || this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

@@ -297,7 +297,7 @@ test("a txn that was proposed before this server served again does not answer a 
   const client = server.connect();
   server.immediate = false;
   client.ask(...op.create("/old"), 1);
-  server.service.suspend(server.time.ms + 1000, []);
+  server.service.suspend(1000);
   // The same leader: it may have the request, or not.
   server.service.open(server, 1, server.zxid);
   server.endTurn();
@@ -314,7 +314,7 @@ test("writes that waited for a leader are all submitted, even if each is answere
   const server = new StandaloneServer();
   const client = server.connect();
   client.one(...op.create("/a"));
-  server.service.suspend(Number.POSITIVE_INFINITY, []);
+  server.service.suspend(Number.POSITIVE_INFINITY);
   for (let write = 0; write < 5; write++) client.ask(...op.setData("/a", `${write}`));
   expect(client.replies()).toEqual([]);
   server.service.open(server);

@@ -2,6 +2,7 @@
  * The interface between the client side of a server and its role in the ensemble, implemented by the cores of each
  * role.
  */
+import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
 import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
 
 /** A request that becomes a txn (or a sync), as forwarded by the session's server. */
@@ -26,7 +27,7 @@ export interface HeardSession {
 
 export interface Upstream {
   readonly serverId: ServerId;
-  readonly mode: "standalone" | "leader" | "follower" | "observer" | "read-only";
+  readonly mode: ServingMode;
   /** Answered by `ClientService.committed`, in the order of the calls; read-only at once. */
   submit(request: WriteRequest): void;
   /** Answered by `ClientService.synced`, in the order of the calls. */

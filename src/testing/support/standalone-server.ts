@@ -4,6 +4,7 @@
  */
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
+import { ChartRunners, type Charts } from "../../common/charts/chart-runners.ts";
 import type { Environment, Report } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -63,6 +64,14 @@ export class FakeTime implements Environment {
   }
 }
 
+/** For a service whose clock stands still. An event that a chart does not expect is an error. */
+export const chartsWithoutTimers = (): Charts =>
+  new ChartRunners({
+    timer: () => {},
+    stepped: () => {},
+    unexpected: (chart, state, event) => assert(false, `${chart} does not expect ${event} in ${state}.`),
+  });
+
 interface Waiting {
   readonly txn: Txn | null;
 }
@@ -89,13 +98,14 @@ export class StandaloneServer implements Upstream {
   #nextSocket = 1;
   readonly #clients = new Map<number, StandaloneClient>();
 
-  constructor(config: Partial<ServingConfig> = {}, audit: Audit | null = null) {
+  constructor(config: Partial<ServingConfig> = {}, audit: Audit | null = null, charts = chartsWithoutTimers(), opens = true) {
     const full = { ...CONFIG, ...config };
     this.database = new Database({ digest: full.digestEnabled, extendedTypes: full.extendedTypesEnabled });
     const unexpected = (state: string, event: string): void => void this.unexpected.push(`${event} in ${state}`);
     this.tracker = new SessionTracker({ tickTimeMs: 2000, unexpected });
     this.prepare = new Prepare(this.database, this.tracker, full, this.time);
     this.service = new ClientService({
+      charts,
       database: this.database,
       environment: this.time,
       cryptography: simCryptography,
@@ -105,7 +115,8 @@ export class StandaloneServer implements Upstream {
       fourLetterWord: (word) => (word === "ruok" ? "imok" : null),
       audit,
     });
-    this.service.open(this);
+    this.service.chart.start();
+    if (opens) this.service.open(this);
   }
 
   // ---- Upstream

@@ -196,7 +196,7 @@ export class ConnectionRig extends RecordingRig {
   #endLease(): string | null {
     const connection = this.#connection;
     if (connection === undefined || !isServed[connection.state]) return "only a session that is served has a lease";
-    this.#server.service.suspend(Number.POSITIVE_INFINITY, this.#effects);
+    this.#server.service.suspend(Number.POSITIVE_INFINITY);
     this.#server.time.ms += connection.timeoutMs / 2;
     this.#turn();
     return null;

@@ -40,10 +40,11 @@ export class SessionOpening {
   readonly #asked = new Map<SessionId, number>();
   #upstream: Upstream | null = null;
   #sessionIds: SessionIds | null = null;
-  /** Monotonic time in ms until which new clients may wait for a leader. */
-  #waitUntilMs = Number.NEGATIVE_INFINITY;
+  /** Whether a new client waits for the next role, if there is none. */
+  readonly #waits: () => boolean;
 
-  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: OrphanedWrites) {
+  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: OrphanedWrites, waits: () => boolean) {
+    this.#waits = waits;
     this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
     this.#leases = leases;
     this.#orphans = orphans;
@@ -65,17 +66,8 @@ export class SessionOpening {
     }
   }
 
-  /**
-   * There is no leader. New clients wait until this monotonic time, since a disconnected client may take a second to
-   * come back.
-   */
-  suspend(waitUntilMs: number): void {
+  suspend(): void {
     this.#upstream = null;
-    this.#waitUntilMs = waitUntilMs;
-  }
-
-  close(): void {
-    this.suspend(Number.NEGATIVE_INFINITY);
   }
 
   /** Four-letter words are handled first, and are answered even if clients are not served. */
@@ -101,7 +93,7 @@ export class SessionOpening {
 
   takeFirstFrame(connection: ClientConnection): void {
     const { decoder } = connection;
-    if (this.#upstream === null && this.#options.environment.monotonicMs() <= this.#waitUntilMs) return;
+    if (this.#upstream === null && this.#waits()) return;
     try {
       if (!decoder.next()) return;
     } catch (error) {

@@ -31,7 +31,7 @@ test("leaderServes=no: a follower that becomes the leader disconnects its client
   server.mode = "follower";
   server.service.open(server, 1);
   const client = server.connect();
-  server.service.suspend(server.time.ms + 1000, []);
+  server.service.suspend(1000);
   server.mode = "leader";
   server.service.open(server, 2);
   server.endTurn();

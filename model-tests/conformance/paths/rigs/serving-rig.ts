@@ -1,0 +1,99 @@
+/**
+ * The serving chart in a real ClientService. What the chart does is seen on a client that reads after each step.
+ */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { ServingEvent } from "../../../../spec/serving/serving.machine.ts";
+import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
+import type { Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
+import { makeTxn } from "../../../../src/common/protocol/txn.ts";
+import type { RawClient } from "../../../../src/testing/support/raw-client.ts";
+import { getData } from "../../../../src/testing/support/raw-requests.ts";
+import { StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
+  const epoch = (snapshot.context.epoch as number | null) ?? 0;
+  const payloads: Readonly<Record<string, readonly object[]>> = {
+    ROLE_STARTED: [
+      { mode: "read-only", epoch: 0 },
+      { mode: "leader", epoch: epoch + 1 },
+      ...[0, 1, 2].map((later) => ({ mode: "follower", epoch: epoch + later })),
+    ],
+    LEADER_LOST: [{ keepMs: 1000 }],
+  };
+  return listedIn(snapshot).flatMap((type) => (payloads[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+}
+
+export class ServingRig extends RecordingRig {
+  readonly timers = "serving";
+  readonly #server: StandaloneServer;
+  #client: RawClient | null = null;
+
+  constructor(leaderServes: boolean) {
+    super();
+    let recording = false;
+    const charts = new ChartRunners({
+      timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+      unexpected: (_, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
+      stepped: (_, __, event, to) => recording && this.steps.push({ event, to }),
+    });
+    this.#server = new StandaloneServer({ leaderServes }, null, charts, false);
+    recording = true;
+  }
+
+  cause(event: EventObject, chart: Reference): string | null {
+    const server = this.#server;
+    const { state } = chart;
+    // Each event meets a client with a session, if the state admits one.
+    if (this.#client?.closed !== false) this.#client = state === "serving.open" ? this.#connect() : null;
+    const effects: Effects = [];
+    if (event.type.startsWith("xstate.after.")) server.service.chart.fire(`serving:${event.type}`);
+    else this.#cause(event as ServingEvent, effects);
+    server.perform(effects);
+    server.endTurn();
+    this.#observe();
+    return null;
+  }
+
+  #connect(): RawClient | null {
+    const client = this.#server.accept();
+    return client.connect() === null ? null : client;
+  }
+
+  #cause(event: ServingEvent, effects: Effects): void {
+    const server = this.#server;
+    const { service } = server;
+    switch (event.type) {
+      case "ROLE_STARTED":
+        if (event.mode === "read-only") return service.openReadOnly(server.serverId);
+        server.mode = event.mode;
+        return service.open(server, event.epoch);
+      case "ROLE_ENDING":
+        return service.pauseRequests();
+      case "LEADER_LOST":
+        return service.suspend(event.keepMs);
+      case "ROLE_ENDED":
+        return service.close(effects);
+      case "TXN_APPLIED":
+        server.zxid = (server.zxid + 1) as Zxid;
+        return server.apply(makeTxn(0n as SessionId, 0, server.zxid, 0, { type: OpCode.error, err: 0 }, null));
+    }
+  }
+
+  /** Only deviations are reported: the connection ends with a drop alone, and reads are answered unless output is held. */
+  #observe(): void {
+    const client = this.#client;
+    if (client === null) return;
+    if (client.closed) return void this.outputs.push("client dropped");
+    const isHeld = this.#server.service.chart.matches("leaderless.output.held");
+    const isAnswered = client.ask(...getData("/")).length > 0;
+    if (isAnswered === isHeld) this.outputs.push(`client ${isAnswered ? "is" : "is not"} answered`);
+  }
+
+  expected({ type }: ChartEffect): readonly string[] {
+    return this.#client !== null && (type === "clients.drop" || type === "sessions.drop") ? ["client dropped"] : [];
+  }
+}
