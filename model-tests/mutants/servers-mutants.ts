@@ -183,8 +183,8 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   {
     name: "a failed transfer keeps its txn from the others",
     story: "The next txn gets the same zxid.",
-    file: `${REPLICATION}/leader/leadership-transfer.js`,
-    before: "leader.broadcast?.propose(this.#last.proposal, this.#last.to);",
+    file: "src/server/leadership-transfer.js",
+    before: "paused.leader.broadcast?.propose(paused.last, paused.follower);",
     after: ";",
     bounds: TRANSFER,
     killer: "AcknowledgedIsCommitted",

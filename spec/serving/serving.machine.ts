@@ -54,12 +54,14 @@ const servingSetup = setup({
     readOnly: ({ event }) => event.type === "ROLE_STARTED" && event.mode === "read-only",
     leadsWithoutClients: ({ context, event }) =>
       event.type === "ROLE_STARTED" && event.mode === "leader" && !context.leaderServes,
-    missedEpoch: ({ context, event }) => event.type === "ROLE_STARTED" && event.epoch > (context.epoch ?? event.epoch) + 1,
+    missedEpoch: ({ context, event }) =>
+      event.type === "ROLE_STARTED" && event.epoch > (context.epoch ?? event.epoch) + 1,
   },
   delays: { newcomersWait: NEWCOMERS_WAIT_MS, keep: ({ context }) => context.keepMs },
 });
 
-const effect = <const Type extends ServingEffect["type"]>(type: Type) => ({ type: "effect", params: { type } }) as const;
+const effect = <const Type extends ServingEffect["type"]>(type: Type) =>
+  ({ type: "effect", params: { type } }) as const;
 const applied = { TXN_APPLIED: { actions: { type: "hot", params: { handler: "clients.committed" } } } } as const;
 const epochOf = (event: ServingEvent): number | null => (event.type === "ROLE_STARTED" ? event.epoch : null);
 
@@ -95,7 +97,8 @@ const life = servingSetup.createStateConfig({
         guard: "missedEpoch",
         target: ".serving",
         actions: [effect("sessions.drop"), ...open],
-        description: "The leader of an epoch in between may have been Apache's, which does not record that sessions move.",
+        description:
+          "The leader of an epoch in between may have been Apache's, which does not record that sessions move.",
       },
       { target: ".serving", actions: open },
     ],

@@ -60,7 +60,7 @@ export function runSchedule(setting: Setting, schedule: readonly Placed[], tell?
 }
 
 class Run implements FaultTarget {
-  readonly ensemble = new SimEnsemble(1, { minDelayMs: 1, maxDelayMs: 1 });
+  readonly ensemble = new SimEnsemble(1, { minDelayMs: 1, maxDelayMs: 1, lingers: true });
   readonly hosts = [...IDS.map((id) => `s${id}`), "A", "B"];
   readonly #setting: Setting;
   readonly #tell: ((line: string) => void) | undefined;

@@ -11,7 +11,15 @@ import { ReconfigRequest } from "../../../src/common/protocol/records.ts";
 import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
-import { addWatch, create, exists, getData, type RawRequest, setData, sync } from "../../../src/testing/support/raw-requests.ts";
+import {
+  addWatch,
+  create,
+  exists,
+  getData,
+  type RawRequest,
+  setData,
+  sync,
+} from "../../../src/testing/support/raw-requests.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 
 export const SESSION_TIMEOUT_MS = 3000;

@@ -1,7 +1,7 @@
 import { type ServingEffect, type ServingHot, servingMachine } from "../../../spec/serving/serving.machine.ts";
+import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
-import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Effects, RemoteAddress, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
@@ -112,7 +112,13 @@ export class ClientService {
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
     this.#leases = new Leases(options, this.#connections);
-    this.#openings = new SessionOpening(options, this.#connections, this.#leases, this.#requests.orphans, () => this.chart.matches("leaderless.newcomers.waiting") || this.chart.matches("serving.paused.waiting"));
+    this.#openings = new SessionOpening(
+      options,
+      this.#connections,
+      this.#leases,
+      this.#requests.orphans,
+      () => this.chart.matches("leaderless.newcomers.waiting") || this.chart.matches("serving.paused.waiting"),
+    );
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
     this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(servingMachine, {
@@ -442,7 +448,8 @@ export class ClientService {
   }
 
   readonly #holds = (connection: ClientConnection): boolean =>
-    this.chart.matches("leaderless.output.held") || this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
+    this.chart.matches("leaderless.output.held") ||
+    this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

@@ -48,6 +48,8 @@ export interface NetworkOptions {
    * transit are lost when a connection breaks.
    */
   readonly torn?: boolean;
+  /** Whether everything that was written before a connection is destroyed still arrives. */
+  readonly lingers?: boolean;
   /** Receives everything that is sent. It must not keep the bytes. */
   readonly observed?: (transmission: Transmission) => void;
 }
@@ -204,7 +206,7 @@ export class SimNetwork {
     const { clock } = this.#options;
     clock.after(0, () => own?.closed());
     if (other !== null && own !== null && !unnoticed && !this.#isCut(own.host, other.host)) {
-      this.#tear(connection, from === 0 ? 1 : 0);
+      this.#tear(connection, from === 0 ? 1 : 0, this.#options.lingers);
       clock.after(this.#delay(), () => other.closed("connection reset"));
     } else if (other !== null) {
       // The other side is notified when the network permits it, simulated as a late reset.
@@ -247,15 +249,15 @@ export class SimNetwork {
     }
   }
 
-  /** Breaks a stream: a random prefix of the bytes in transit to this end still arrives. */
-  #tear(connection: Connection, to: 0 | 1): void {
+  /** Breaks a stream: a random prefix of the bytes in transit to this end still arrives, or the `whole`. */
+  #tear(connection: Connection, to: 0 | 1, whole = false): void {
     const end = connection.ends[to];
     const from = connection.ends[to === 0 ? 1 : 0];
     const bytes = Buffer.concat(connection.wire[to].splice(0));
-    if (this.#options.torn !== true || bytes.length === 0 || end === null || from === null) return;
+    if (!(whole || this.#options.torn) || bytes.length === 0 || end === null || from === null) return;
     if (connection.held[to].length > 0 || connection.paused[to] || this.#isCut(from.host, end.host)) return;
     const { clock, random } = this.#options;
-    const left = bytes.subarray(0, random.below(bytes.length + 1));
+    const left = whole ? bytes : bytes.subarray(0, random.below(bytes.length + 1));
     if (left.length > 0) clock.after(0, () => end.data(left));
   }
 

@@ -98,7 +98,12 @@ export class StandaloneServer implements Upstream {
   #nextSocket = 1;
   readonly #clients = new Map<number, StandaloneClient>();
 
-  constructor(config: Partial<ServingConfig> = {}, audit: Audit | null = null, charts = chartsWithoutTimers(), opens = true) {
+  constructor(
+    config: Partial<ServingConfig> = {},
+    audit: Audit | null = null,
+    charts = chartsWithoutTimers(),
+    opens = true,
+  ) {
     const full = { ...CONFIG, ...config };
     this.database = new Database({ digest: full.digestEnabled, extendedTypes: full.extendedTypesEnabled });
     const unexpected = (state: string, event: string): void => void this.unexpected.push(`${event} in ${state}`);

@@ -43,7 +43,13 @@ export class SessionOpening {
   /** Whether a new client waits for the next role, if there is none. */
   readonly #waits: () => boolean;
 
-  constructor(options: OpeningsOptions, connections: Connections, leases: Leases, orphans: OrphanedWrites, waits: () => boolean) {
+  constructor(
+    options: OpeningsOptions,
+    connections: Connections,
+    leases: Leases,
+    orphans: OrphanedWrites,
+    waits: () => boolean,
+  ) {
     this.#waits = waits;
     this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
     this.#leases = leases;
