@@ -8,6 +8,7 @@ const SYSTEM = [
   "linearizability/checker/end-to-end.test.ts",
   "linearizability/{cluster,planted-faults}/**/*.test.ts",
   "model-tests/suite/main.test.ts",
+  "model-tests/mutants/servers-mutants.test.ts",
   "model-tests/conformance/traces/ensemble.test.ts",
   "scripts/conventions/*.test.ts",
   "scripts/diagrams/fonts.test.ts",

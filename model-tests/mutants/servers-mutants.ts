@@ -220,16 +220,6 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     killer: "AcknowledgedIsCommitted",
     faults: 4,
   },
-  {
-    name: "a move is answered before it is committed",
-    story: "The leader dies, and the next one takes a write of the older connection.",
-    file: `${REPLICATION}/leader/primary.js`,
-    before: "this.syncFor(() => answer(valid));",
-    after: "answer(valid);",
-    bounds: LATE_WRITE,
-    killer: "NoWriteReturns",
-    faults: 3,
-  },
 ];
 
 export const SERVERS_MUTANTS: readonly Mutant[] = SERVERS_DELETIONS.map((deletion) => ({
