@@ -26,6 +26,8 @@ await runTool(command, async () => {
       ["election/MC4 slice", 30_000],
       ["election/MC4 observer", 30_000],
       ["election/MC4 new epoch", 60_000],
+      ["servers/any fault", 400],
+      ["servers/no quorum", 100],
       ["login/servers", 20_000],
       ["login/impostor", 20_000],
       ["sessions/MC6 closing", 2_000],

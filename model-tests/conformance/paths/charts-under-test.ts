@@ -237,7 +237,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: servingMachine,
     settings: [true, false].map((leaderServes) => ({
       name: `with leaderServes=${leaderServes ? "yes" : "no"}`,
-      leastPairs: 40,
+      leastPairs: leaderServes ? 83 : 104,
       input: { leaderServes },
       alphabet: servingAlphabet,
       rig: () => new ServingRig(leaderServes),
