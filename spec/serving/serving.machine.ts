@@ -7,7 +7,7 @@
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn } from "../chart-actions.ts";
 
-export interface ServingInput {
+interface ServingInput {
   readonly leaderServes: boolean;
 }
 

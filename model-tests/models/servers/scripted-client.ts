@@ -22,7 +22,7 @@ import {
 } from "../../../src/testing/support/raw-requests.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 
-export const SESSION_TIMEOUT_MS = 3000;
+const SESSION_TIMEOUT_MS = 3000;
 
 const remove = (id: number): RawRequest => [
   OpCode.reconfig,

@@ -19,7 +19,7 @@ export interface ServersBounds extends Setting {
 /** For each stage so far: the index of its fault, and its point. */
 type Schedule = readonly (readonly [fault: number, point: number])[];
 
-export const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), NO_COMPLAINT, RECOVERS];
+const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), NO_COMPLAINT, RECOVERS];
 
 /** `run`: a mutant passes the function from its own copy of the code. */
 export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Schedule> {
