@@ -259,7 +259,8 @@ class ServerHost {
     const effects = this.#effects;
     this.#effects = [];
     this.#performing = true;
-    for (const effect of effects) this.#perform(effect);
+    // Inputs may follow the server's end in the same turn. A port that they opened would keep the process alive.
+    for (const effect of effects) if (!this.#exited) this.#perform(effect);
     this.#performing = false;
   };
 

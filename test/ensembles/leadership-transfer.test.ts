@@ -1,5 +1,8 @@
 /** `zoetrope lead N` on real processes. */
 
+import { once } from "node:events";
+import { createConnection } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
@@ -61,6 +64,34 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   for (const server of ensemble.servers)
     expect(differences(writers, await loadOf(server))).toEqual({ lost: [], invented: [] });
   await Promise.all(writers.map(({ zk }) => zk.close()));
+});
+
+test("a stopped leader that freezes past its time limit ends, although it then misses its leader", {
+  timeout: 60_000,
+}, async () => {
+  // The first tick is due after the time limit for stopping.
+  await using ensemble = await startEnsemble({ servers: 3, settings: ["tickTime=8000", "syncLimit=1"] });
+  const leader = await ensemble.leader();
+  // This client never closes its side, so the server waits for it.
+  const client = createConnection({ host: "127.0.0.1", port: leader.clientPort, allowHalfOpen: true });
+  const connectRequest = Buffer.alloc(48);
+  connectRequest.writeInt32BE(44, 0);
+  connectRequest.writeInt32BE(30_000, 16);
+  connectRequest.writeInt32BE(16, 28);
+  client.on("error", () => {}).write(connectRequest);
+  await once(client, "data");
+  const stopped = leader.stop(25_000);
+  await once(client, "end");
+  // If the process is frozen while it is idle, its timers fire before it reads anything.
+  await sleep(100);
+  // A slow machine may have reached the limit already.
+  if (leader.running) leader.pause();
+  // Without a leader, the server would open its quorum port for the next election.
+  await Promise.all(ensemble.servers.filter((server) => server !== leader).map((server) => server.kill()));
+  await sleep(8200);
+  leader.resume();
+  expect(await stopped, leader.log).toBe(0);
+  client.destroy();
 });
 
 test.skipIf(apacheClassPath === null)(
