@@ -42,6 +42,8 @@ export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions;
   /** The role whose requests wait, the successor's link to it, and the txn that only the successor has. */
   #paused: { readonly leader: LeaderRole; readonly follower: LearnerHandler; last?: Proposal } | null = null;
+  /** Whether the successor had an election connection when it was disconnected. If not, it opens one to vote. */
+  #wasReached = false;
   /** Passes the successor's vote to the election. */
   #deliverVote: (() => void) | null = null;
 
@@ -114,7 +116,7 @@ export class LeadershipTransfer {
     const { broadcast } = leader;
     if (broadcast === null) return { type: "LEADERSHIP_LOST" };
     if (this.chart.matches(`${PAUSED}.awaitingVote`))
-      return member.reaches(follower.sid) ? null : { type: "SUCCESSOR_LOST" };
+      return this.#wasReached && !member.reaches(follower.sid) ? { type: "SUCCESSOR_LOST" } : null;
     if (leader.follower(follower.sid) !== follower) return { type: "SUCCESSOR_LOST" };
     if (this.chart.matches(`${PAUSED}.replicating.committing`)) {
       if (broadcast.outstandingCount > 0) return null;
@@ -139,6 +141,7 @@ export class LeadershipTransfer {
         paused.last = paused.leader.primary!.emptyProposal();
         return paused.follower.send(PacketType.PROPOSAL, paused.last.zxid, paused.last.entry);
       case "successor.disconnect":
+        this.#wasReached = member.reaches(successor);
         return paused.follower.closed("it is to become the leader");
       case "requests.resume":
         this.#paused = null;

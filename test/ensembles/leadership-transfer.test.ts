@@ -16,11 +16,14 @@ import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 const lead = (...args: string[]) => zoetrope("lead", "--auth", `digest:${SUPER_LOGIN}`, ...args);
 
 /** An ensemble whose AdminServers are open. `admin`: their addresses. */
-async function operated(options: Partial<EnsembleOptions> = {}): Promise<{ ensemble: Ensemble; admin: string }> {
+async function operated({
+  settings = [],
+  ...options
+}: Partial<EnsembleOptions> = {}): Promise<{ ensemble: Ensemble; admin: string }> {
   const ports = await freePorts(3);
   const ensemble = await startEnsemble({
     servers: 3,
-    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1", SUPER_SETTING],
+    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1", SUPER_SETTING, ...settings],
     ownSettings: ({ id }) => [`admin.serverPort=${ports[id - 1]}`],
     ...options,
   });
@@ -112,5 +115,34 @@ test.skipIf(apacheClassPath === null)(
     const outcome = await lead("1", "--admin", admin);
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
     expect((await ensemble.leader()).id).toBe(1);
+  },
+);
+
+test.skipIf(apacheClassPath === null)(
+  "an Apache ZooKeeper server can be made the leader after a reconfig, which closes its election connections",
+  {
+    timeout: 90_000,
+  },
+  async () => {
+    const { ensemble, admin } = await operated({
+      kind: ["zoetrope", "apache", "zoetrope"],
+      settings: ["reconfigEnabled=true", "skipACL=yes"],
+    });
+    await using _ = ensemble;
+    while ((await ensemble.leader()).id === 2) {
+      await (await ensemble.leader()).kill();
+      await ensemble.leader();
+      ensemble.startAll();
+      await ensemble.serves();
+    }
+    // The server with the smallest number does not open a closed election connection again.
+    await lead("1", "--admin", admin);
+    await ensemble.serves();
+    expect((await ensemble.leader()).id).toBe(1);
+    const [quorum, election, client] = await freePorts(3);
+    const zk = connect(ensemble.servers[1]!.address);
+    await zk.reconfig({ joining: [`server.4=127.0.0.1:${quorum}:${election}:observer;${client}`] });
+    await zk.close();
+    expect(await lead("2", "--admin", admin), ensemble.logs).toEqual({ exitCode: 0, output: "Server 2 leads." });
   },
 );
