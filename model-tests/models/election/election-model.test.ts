@@ -15,7 +15,7 @@ test("three servers elect a leader, whatever the order of messages", () => {
   const model = electionModel({ name: "calm", bounds: { ...CALM, histories: MIXED, patient: true } });
   const report = explore(model);
   expect(verdictOf(report)).toBe("holds");
-  expect(report).toMatchObject({ distinct: 10_227, generated: 35_065, depth: 21 });
+  expect(report).toMatchObject({ distinct: 10_409, generated: 35_946, depth: 23 });
 });
 
 // The model tries only one representative of each order of histories. This test justifies it: other histories in the

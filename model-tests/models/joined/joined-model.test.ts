@@ -14,7 +14,7 @@ vi.setConfig({ testTimeout: 120_000 });
 test("servers that start together elect a leader and serve, whatever the order of messages", () => {
   const report = explore(joinedModel({ bounds: { ...START, rounds: 2 } }));
   expect(verdictOf(report)).toBe("holds");
-  expect(report).toMatchObject({ distinct: 65_834, generated: 251_397, depth: 49 });
+  expect(report).toMatchObject({ distinct: 78_556, generated: 309_521, depth: 49 });
 });
 
 /** Takes seconds; `npm run check:mutants` runs it. */
