@@ -43,7 +43,7 @@ test("a hundred valid histories with broken connections and expired sessions cau
 
 test("two hundred valid histories without logs cause no false alarm", () => {
   for (let seed = 1; seed <= 200; seed++) {
-    const { history } = runWorld(worldOf(seed), 150);
+    const { history } = runWorld({ ...worldOf(seed), writesReturn: true }, 150);
     const verdict = checkByWitness(history, { logs: null, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
   }

@@ -21,6 +21,8 @@ export type Property =
   | "S5 ephemerals live as long as their session"
   | "S8 sessions without a client expire"
   | "S9 an expired session is closed in the log"
+  /** No client believes that it is connected when its session has expired. */
+  | "P5 a lock has one holder"
   | "W1 event before reply"
   | "W2 events in order"
   | "W3 one event per change"
@@ -117,6 +119,7 @@ const ORDER: readonly string[] = [
   "black box",
   "5 reads",
   "9 watches",
+  "11 invariants",
   // Digests reveal differences between trees only long after they arose.
   "digests",
   "traces",

@@ -1,6 +1,6 @@
 /** Guarantees for clients (C2, C4, C6). */
 
-import type { LoggedTxn } from "./session.invariants.ts";
+import type { LoggedTxn, WithLog } from "./session.invariants.ts";
 
 export interface ClientWorld {
   readonly log: readonly LoggedTxn[];
@@ -27,11 +27,15 @@ export const CLIENT_INVARIANTS = [
     id: "C2",
     name: "WritesInOrder",
     sentence: "The writes of a session take effect in the order in which they were sent, across all its connections.",
-    holds: ({ log }: Pick<ClientWorld, "log">) =>
-      log.every(({ session, cxid, kind }, at) => {
+    holds: ({ log }: WithLog) => {
+      const last = new Map<string, number>();
+      return log.every(({ session, cxid, kind }) => {
         if (kind !== "write" || cxid === 0) return true;
-        return log.slice(0, at).every((earlier) => !overtook(earlier, session, cxid));
-      }),
+        const before = last.get(session) ?? 0;
+        last.set(session, cxid);
+        return cxid > before;
+      });
+    },
   },
   {
     id: "C4",
@@ -47,7 +51,3 @@ export const CLIENT_INVARIANTS = [
       clients.every(({ seenZxid }) => seenZxid <= committedZxid),
   },
 ] as const;
-
-function overtook(earlier: LoggedTxn, session: string, cxid: number): boolean {
-  return earlier.kind === "write" && earlier.session === session && earlier.cxid >= cxid;
-}

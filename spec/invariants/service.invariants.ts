@@ -4,7 +4,7 @@
  */
 
 import { epochOf, type Zxid } from "../vocabulary.ts";
-import type { LoggedTxn } from "./session.invariants.ts";
+import type { LoggedTxn, TxnHeader, WithLog } from "./session.invariants.ts";
 
 export interface CommittedTxn extends LoggedTxn {
   /**
@@ -41,6 +41,9 @@ export interface ServiceWorld {
   readonly servers: readonly { readonly leaderlessMs: number; readonly clients: number }[];
 }
 
+/** What the clients' records and the servers' logs show, even after a run. */
+export type RecordedWorld = WithLog & Pick<ServiceWorld, "clients">;
+
 const LONGEST_WITHOUT_LEADER_MS = 1000;
 
 export const SERVICE_INVARIANTS = [
@@ -49,7 +52,7 @@ export const SERVICE_INVARIANTS = [
     name: "CommitHasQuorum",
     sentence:
       "A leader commits a txn only if a majority has logged it; a reconfig, one of the old voters and one of the new.",
-    holds: ({ log }: ServiceWorld) =>
+    holds: ({ log }: Pick<ServiceWorld, "log">) =>
       log.every(
         ({ loggedBy, configurations }) =>
           loggedBy === null ||
@@ -60,41 +63,43 @@ export const SERVICE_INVARIANTS = [
     id: "P2",
     name: "CommittedIsKept",
     sentence: "Every epoch begins with exactly the txns that earlier epochs commit.",
-    holds: ({ log, epochs }: ServiceWorld) =>
-      epochs.every(({ epoch, history }) =>
-        log.every(({ zxid }) => epochOf(zxid as Zxid) >= epoch || history.includes(zxid)),
-      ),
+    holds: ({ log, epochs }: WithLog & Pick<ServiceWorld, "epochs">) =>
+      epochs.every(({ epoch, history }) => {
+        const kept = new Set(history);
+        return log.every(({ zxid }) => epochOf(zxid as Zxid) >= epoch || kept.has(zxid));
+      }),
   },
   {
     id: "P3",
     name: "AcknowledgedIsCommitted",
     sentence: "If a client is told that its write has succeeded, this very write is committed with that zxid.",
-    holds: ({ log, clients }: ServiceWorld) =>
-      clients.every(({ session, answers }) =>
-        answers.every(({ xid, zxid, wrote }) => !wrote || writeOf(log, session, xid)?.zxid === zxid),
-      ),
+    holds: ({ log, clients }: RecordedWorld) =>
+      clients.every(({ session, answers }) => {
+        const writes = writesOf(log, session);
+        return answers.every(({ xid, zxid, wrote }) => !wrote || writes.get(xid) === zxid);
+      }),
   },
   {
     id: "P4",
     name: "NoWriteReturns",
     sentence: "Once a client has been answered on a newer connection, no write from an older one takes effect.",
-    holds: ({ log, clients }: ServiceWorld) =>
-      clients.every(({ session, answers, unanswered }) =>
-        unanswered.every(({ xid, connection }) => {
-          const write = writeOf(log, session, xid);
-          return (
-            write === undefined || answers.every((later) => later.connection <= connection || later.zxid >= write.zxid)
-          );
-        }),
-      ),
+    holds: ({ log, clients }: RecordedWorld) =>
+      clients.every(({ session, answers, unanswered }) => {
+        const writes = writesOf(log, session);
+        return unanswered.every(({ xid, connection }) => {
+          const zxid = writes.get(xid);
+          return zxid === undefined || answers.every((later) => later.connection <= connection || later.zxid >= zxid);
+        });
+      }),
   },
   {
     id: "P5",
     name: "ConnectedMeansAlive",
-    // A frozen client cannot be told anything, and a client whose clock is slow gives up too late.
+    // A frozen client cannot be told anything. A client gives up too late if its clock is slow, or if it takes an answer
+    // that was long under way for a fresh one.
     sentence:
-      "No client believes that it is connected when its session has expired, provided that it runs and that all clocks have the same rate.",
-    holds: ({ log, clients }: ServiceWorld) =>
+      "No client believes that it is connected when its session has expired, provided that it runs, that answers arrive promptly or never, and that all clocks have the same rate.",
+    holds: ({ log, clients }: RecordedWorld) =>
       clients.every(
         ({ session, phase }) =>
           phase !== "connected" || !log.some((txn) => txn.kind === "close" && txn.session === session),
@@ -104,11 +109,14 @@ export const SERVICE_INVARIANTS = [
     id: "P6",
     name: "LeaderlessServerLetsGo",
     sentence: "A voter that knows that it has no leader keeps its clients for a second at most.",
-    holds: ({ servers }: ServiceWorld) =>
+    holds: ({ servers }: Pick<ServiceWorld, "servers">) =>
       servers.every(({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= LONGEST_WITHOUT_LEADER_MS),
   },
 ] as const;
 
-function writeOf(log: readonly LoggedTxn[], session: string, xid: number): LoggedTxn | undefined {
-  return log.find((txn) => txn.kind === "write" && txn.session === session && txn.cxid === xid);
+/** By cxid: the zxid of each successful write of a session. */
+function writesOf(log: readonly TxnHeader[], session: string): Map<number, number> {
+  return new Map(
+    log.filter((txn) => txn.kind === "write" && txn.session === session).map(({ cxid, zxid }) => [cxid, zxid]),
+  );
 }

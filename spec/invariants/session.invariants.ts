@@ -2,12 +2,20 @@
  * Properties of sessions and their ephemeral nodes (S1–S9), as visible to a leader, its followers and their clients.
  */
 
-export interface LoggedTxn {
+export interface TxnHeader {
   readonly zxid: number;
   readonly session: string;
   readonly cxid: number;
   /** "error": the txn has a zxid but changed nothing. */
   readonly kind: "open" | "close" | "write" | "error";
+}
+
+/** Committed txns in zxid order. */
+export interface WithLog {
+  readonly log: readonly TxnHeader[];
+}
+
+export interface LoggedTxn extends TxnHeader {
   /** The path that was written; "" if there is none. */
   readonly path: string;
   /** Whether it creates an ephemeral node there. */
@@ -75,7 +83,7 @@ export const SESSION_INVARIANTS = [
     id: "S3",
     name: "CloseIsFinal",
     sentence: "After its closeSession no request of a session succeeds.",
-    holds: ({ log }: Pick<SessionWorld, "log">) =>
+    holds: ({ log }: WithLog) =>
       log.every(
         ({ kind, session }, at) => kind !== "close" || log.slice(at + 1).every((later) => isMute(later, session)),
       ),
@@ -161,7 +169,7 @@ function isClosed(log: readonly LoggedTxn[], session: string): boolean {
   return log.some((txn) => txn.kind === "close" && txn.session === session);
 }
 
-function isMute({ kind, session }: LoggedTxn, closed: string): boolean {
+function isMute({ kind, session }: TxnHeader, closed: string): boolean {
   // Client and expiry may close the session at the same time.
   return session !== closed || kind === "error" || kind === "close";
 }

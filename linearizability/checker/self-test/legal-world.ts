@@ -22,13 +22,27 @@ export interface WorldOptions {
   readonly breaks?: number;
   /** Probability that a session expires before its client has reconnected. */
   readonly expires?: number;
+  /**
+   * Whether a client that reconnects may be answered before its server has applied the writes of its last connection.
+   * Apache ZooKeeper does that; Zoetrope does not.
+   */
+  readonly writesReturn?: boolean;
   /** Whether every client ends with a sync and reads. */
   readonly finalReads?: boolean;
   /** A fault, with which the history may be invalid: reads and syncs see the tree of up to three txns earlier. */
   readonly careless?: boolean;
 }
 
-const DEFAULTS = { servers: 3, procs: 3, pipeline: 2, breaks: 0, expires: 0, finalReads: false, careless: false };
+const DEFAULTS = {
+  servers: 3,
+  procs: 3,
+  pipeline: 2,
+  breaks: 0,
+  expires: 0,
+  writesReturn: false,
+  finalReads: false,
+  careless: false,
+};
 
 interface Server {
   readonly id: number;
@@ -132,7 +146,8 @@ export class LegalWorld {
     if (!client.sessionOpen && client.actor.session !== 0n) this.#writer.told(client.actor);
     this.#writer.connect(client.actor, server.id);
     // A server applies the creation of a new session before it answers.
-    while (zxidAfter(server.applied) < client.actor.lastZxid) this.#apply(server);
+    const needed = Math.max(client.actor.lastZxid, this.#options.writesReturn ? 0 : client.orderedZxid);
+    while (zxidAfter(server.applied) < needed) this.#apply(server);
     client.connected(server);
   }
 }
@@ -146,6 +161,8 @@ class Client implements Knowledge {
   planned: Asked[] = [];
   /** Writes of a broken connection that are still on their way to the leader. */
   late: Asking[] = [];
+  /** The zxid of its last request that the leader has ordered. */
+  orderedZxid = 0;
   sessionOpen = false;
   server: Server | null = null;
   readonly #writer: HistoryWriter;
@@ -221,6 +238,7 @@ class Client implements Knowledge {
 
   order(asking: Asking): void {
     this.#writer.order(asking);
+    this.orderedZxid = asking.zxid;
     if (asking.asked.op === "closeSession") this.sessionOpen = false;
   }
 

@@ -65,8 +65,9 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   const logs = [serverLogOf(1, [logOf(small.txns)])];
   const logged = hasWitness(history, fatesOf(small, history));
   const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "witness" });
-  if ((white.verdict === "valid") !== logged)
-    return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
+  // The invariants of rule 11 demand more than an order, which is all that the oracle looks for.
+  const isOrdered = white.doubts.length === 0 && white.violations.every(({ rule }) => rule === "11 invariants");
+  if (isOrdered !== logged) return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
 
   const traced = hasWitness(history, null);
   const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });

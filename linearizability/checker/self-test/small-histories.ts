@@ -18,7 +18,7 @@ export function smallHistory(seed: number): SmallHistory {
   const random = new Random(seed);
   const careless = random.chance(0.35);
   const load = { mix: smallMix(random.int(1, 2)), procs: random.int(1, 3), pipeline: 3 };
-  const faults = { careless, breaks: random.pick([0, 0.025, 0.09]) };
+  const faults = { careless, writesReturn: true, breaks: random.pick([0, 0.025, 0.09]) };
   const lines: Line[] = [];
   const world = new LegalWorld({ seed: random.below(2 ** 31), ...load, ...faults }, (line) => lines.push(line));
   world.run(random.int(1, MAX_OPERATIONS - 1));

@@ -162,7 +162,7 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
  * Time in µs since the start of the run by which the leader had created a txn; its clock has a resolution of a
  * millisecond.
  */
-function momentOf({ startedAt }: History, { time }: Timeline, row: number): number {
+export function momentOf({ startedAt }: History, { time }: Timeline, row: number): number {
   return (time[row]! - startedAt + 1) * 1000;
 }
 

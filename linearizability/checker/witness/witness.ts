@@ -1,12 +1,14 @@
 /**
  * Algorithm A: uses the zxids in the replies as proof. It sorts everything by zxid and replays it, in O(n log n) for a
- * whole history with all znodes. Rules 1 to 10 of docs/evidence/history-checker.md are in a file each.
+ * whole history with all znodes. Rules 1 to 11 of docs/evidence/history-checker.md are in a file each.
  */
+
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
 import { type Doubt, Findings, type Violation } from "../violation.ts";
 import { resolveByTraces } from "./black-box.ts";
 import { checkDigests } from "./digests.ts";
+import { checkInvariants } from "./invariants.ts";
 import { lowerBound, type MergedLog, mergeLogs } from "./merged-log.ts";
 import { checkOverdueSessions } from "./overdue-sessions.ts";
 import { checkRealTime, checkSync } from "./real-time.ts";
@@ -56,6 +58,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     checkWatches(history, timeline, changes, findings);
   checkSessions(history, timeline, tickTimeMs, findings);
   checkOverdueSessions(history, timeline, findings);
+  checkInvariants(history, timeline, findings);
   checkDigests(history, log, findings);
   const doubts = (log?.gaps ?? []).map((summary): Doubt => ({ reason: "incomplete logs", summary }));
   return { violations: findings.violations, counts: findings.counts, doubts, timeline, log };

@@ -1,19 +1,16 @@
 /** The invariants of spec/invariants that are checked on whole servers, and the situations that a search must reach. */
+import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS } from "../../../spec/invariants/session.invariants.ts";
 import { SYNC_INVARIANTS } from "../../../spec/invariants/sync.invariants.ts";
 import { WATCH_INVARIANTS } from "../../../spec/invariants/watch.invariants.ts";
 
-function only<T extends { readonly name: string }, N extends T["name"]>(all: readonly T[], ...names: readonly N[]) {
-  return all.filter((one): one is Extract<T, { name: N }> => names.includes(one.name as N));
-}
-
 export const INVARIANTS = [
   ...SERVICE_INVARIANTS,
-  ...only(CLIENT_INVARIANTS, "WritesInOrder", "ZxidNeverFalls", "OnlyCommittedIsSeen"),
-  ...only(SESSION_INVARIANTS, "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
-  ...only(WATCH_INVARIANTS, "EventBeforeReply", "NoWatchIsLost"),
+  ...byName(CLIENT_INVARIANTS, "WritesInOrder", "ZxidNeverFalls", "OnlyCommittedIsSeen"),
+  ...byName(SESSION_INVARIANTS, "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
+  ...byName(WATCH_INVARIANTS, "EventBeforeReply", "NoWatchIsLost"),
   ...SYNC_INVARIANTS,
 ];
 

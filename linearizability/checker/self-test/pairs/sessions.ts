@@ -100,6 +100,53 @@ const answersAfterTheEnd: Pair[] = ["get /a", "exists /zz", "ls /", "sync /a"].m
     answer r @last-1 ! @last`,
 }));
 
+const twoHolders: Pair[] = ["get /lock", "exists /zz"].flatMap((read) => [
+  {
+    name: `a server without a leader answers the holder of a lock until its session expires: ${read}`,
+    property: "P5",
+    black: null,
+    script: `
+      1 create /lock 0 ephemeral
+      wait 5000
+      ! 1 ${read}
+      wait 3000
+      1 expires
+      2 create /lock 0 ephemeral
+      wait 500
+      1 lose`,
+  },
+  {
+    name: `a server without a leader sends the holder of a lock away too late: ${read}`,
+    property: "P5",
+    black: null,
+    script: `
+      1 create /lock 0 ephemeral
+      wait 7000
+      1 ${read}
+      ~ 1 lose
+      wait 1000
+      1 expires
+      2 create /lock 0 ephemeral
+      wait 500
+      ! 1 lose`,
+  },
+]);
+
+const returningWrites: Pair[] = ["set /a old", "create /b x", "multi set /a old; create /b y"].map((write) => ({
+  name: `a write of an older connection takes effect after an answer on the new one: ${write}`,
+  property: "C2",
+  black: null,
+  script: `
+    1 create /a 0
+    1 ask ${write} as w
+    1 lose
+    ~ order w
+    1 connect s2
+    1 get /a
+    ! order w
+    2 get /a`,
+}));
+
 const early: Pair[] = each(
   { "at once": "0", "after one second": "1000", "after three seconds": "3000" },
   (name, wait) => ({
@@ -233,4 +280,13 @@ const owned: Pair[] = [
   },
 ];
 
-export const SESSIONS: readonly Pair[] = [...txns, ...afterTheEnd, ...answersAfterTheEnd, ...early, ...late, ...owned];
+export const SESSIONS: readonly Pair[] = [
+  ...txns,
+  ...afterTheEnd,
+  ...answersAfterTheEnd,
+  ...twoHolders,
+  ...returningWrites,
+  ...early,
+  ...late,
+  ...owned,
+];

@@ -1,0 +1,196 @@
+/**
+ * Rule 11: the invariants of `spec/invariants` that the history and the logs can decide. The model checker evaluates the
+ * same functions. Only in white-box mode.
+ */
+import { byName } from "../../../spec/invariants/by-name.ts";
+import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
+import { type RecordedWorld, SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
+import { SESSION_INVARIANTS, type TxnHeader } from "../../../spec/invariants/session.invariants.ts";
+import { epochOf, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Op, Outcome } from "../../history/operations.ts";
+import { describeOp, hex } from "../describe.ts";
+import type { Findings, Property } from "../violation.ts";
+import { momentOf } from "./sessions.ts";
+import type { Timeline } from "./timeline.ts";
+
+const RULE = "11 invariants";
+/** Part of its timeout for which a client believes in its session after an answer. */
+const BELIEF = 2 / 3;
+/** Tolerance in µs between the leader's clock and the history's. */
+const CLOCKS_US = 100_000;
+
+const OF_A_SESSION = [
+  ...byName(CLIENT_INVARIANTS, "WritesInOrder"),
+  ...byName(SESSION_INVARIANTS, "CloseIsFinal"),
+  ...byName(SERVICE_INVARIANTS, "AcknowledgedIsCommitted", "NoWriteReturns", "ConnectedMeansAlive"),
+];
+
+const REPORTED_AS: Readonly<Record<(typeof OF_A_SESSION)[number]["name"], readonly [Property, anomaly: string]>> = {
+  WritesInOrder: ["C2 FIFO client order", "writes out of order"],
+  CloseIsFinal: ["S3 expiry is final", "write after the session's end"],
+  AcknowledgedIsCommitted: ["C5 durability", "lost write"],
+  NoWriteReturns: ["C2 FIFO client order", "write of an older connection returns"],
+  ConnectedMeansAlive: ["P5 a lock has one holder", "client believes in an expired session"],
+};
+
+export function checkInvariants(history: History, timeline: Timeline, findings: Findings): void {
+  if (timeline.type === null || !timeline.complete) return;
+  const { operations } = history;
+  const sessions = new Sessions(history, timeline);
+  for (const all of sessions.operations.values()) {
+    const world = sessions.worldOf(all);
+    for (const { name, sentence, holds } of OF_A_SESSION) {
+      if (holds(world)) continue;
+      const ops = culprits(all, (some) => !holds(sessions.worldOf(some)));
+      const [property, anomaly] = REPORTED_AS[name];
+      const facts = [...ops.map((i) => sessions.describe(i)), ...sessions.describeEnd(all[0]!)].join("; ");
+      findings.add({
+        property,
+        rule: RULE,
+        anomaly,
+        summary: `${name} fails: ${facts}.`,
+        expected: sentence,
+        ops,
+        line: operations.completeLine[ops[0]!]!,
+        zxid: timeline.place[ops[0]!]!,
+      });
+    }
+  }
+  checkSeenZxids(history, timeline, findings);
+}
+
+/** The last and the first operation of a shortest run of `ops` that still `fails`. */
+function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boolean): number[] {
+  const least = (most: number, suffices: (count: number) => boolean): number => {
+    let [low, high] = [1, most];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (suffices(middle)) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  };
+  const end = least(ops.length, (count) => fails(ops.slice(0, count)));
+  const start = end - least(end, (count) => fails(ops.slice(end - count, end)));
+  return [...new Set([ops[end - 1]!, ops[start]!])];
+}
+
+/** Shows the operations of one session as the invariants expect them. */
+class Sessions {
+  /** By session, in the order of their requests. */
+  readonly operations = new Map<number, number[]>();
+  readonly #history: History;
+  readonly #timeline: Timeline;
+  /** By operation: the row of its txn. */
+  readonly #rows = new Map<number, number>();
+  /** By session: the row of its expiry, and its timeout in µs. */
+  readonly #expiries = new Map<number, number>();
+  readonly #timeouts = new Map<number, number>();
+  /** By "proc conn": the time at which the client knew that this connection had ended. */
+  readonly #disconnected = new Map<string, number>();
+
+  constructor(history: History, timeline: Timeline) {
+    this.#history = history;
+    this.#timeline = timeline;
+    const { operations, connections } = history;
+    for (let i = 0; i < operations.count; i++) {
+      const session = operations.session[i]!;
+      // The client library sends setWatches on its own, with a special xid.
+      if (session === 0 || operations.op[i] === Op.setWatches || operations.xid[i] === 0) continue;
+      if (this.operations.get(session)?.push(i) === undefined) this.operations.set(session, [i]);
+    }
+    for (let row = timeline.count - 1; row >= 0; row--) {
+      if (timeline.op[row]! >= 0) this.#rows.set(timeline.op[row]!, row);
+      if (timeline.type![row] !== OpCode.closeSession) continue;
+      if (timeline.op[row]! < 0) this.#expiries.set(timeline.session[row]!, row);
+      else this.#expiries.delete(timeline.session[row]!);
+    }
+    for (const { state, proc, conn, session, timeoutMs = 0, t } of connections) {
+      const key = `${proc} ${conn}`;
+      if (state === "connected") this.#timeouts.set(operations.sessions.index(session), timeoutMs * 1000);
+      else if (state !== "connecting" && !this.#disconnected.has(key)) this.#disconnected.set(key, t);
+    }
+  }
+
+  worldOf(ops: readonly number[]): RecordedWorld {
+    const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
+    const expiry = this.#expiries.get(sessions[ops[0]!]!);
+    const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
+    const isWritten = (i: number) => outcome[i] === Outcome.ok && isWrite(op[i]!) && op[i] !== Op.closeSession;
+    const client = {
+      session: "",
+      phase: expiry !== undefined && ops.some((i) => this.#believesAt(i, expiry)) ? "connected" : "disconnected",
+      answers: ops
+        .filter((i) => zxid[i]! > 0)
+        .map((i) => ({ xid: xid[i]!, connection: conn[i]!, zxid: zxid[i]!, wrote: isWritten(i) })),
+      unanswered: ops.filter((i) => outcome[i] === Outcome.info).map((i) => ({ xid: xid[i]!, connection: conn[i]! })),
+    };
+    return { log: rows.sort((a, b) => a - b).map((row) => this.#headerOf(row)), clients: [client] };
+  }
+
+  describe(i: number): string {
+    const { operations } = this.#history;
+    const row = this.#rows.get(i);
+    const asked = `${describeOp(operations, i)}, sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
+    if (operations.zxid[i]! > 0) return `${asked} was answered at ${hex(operations.zxid[i]!)}`;
+    return `${asked} got no answer${row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`}`;
+  }
+
+  describeEnd(i: number): string[] {
+    const session = this.#history.operations.session[i]!;
+    const row = this.#expiries.get(session);
+    if (row === undefined) return [];
+    const at = `${seconds(momentOf(this.#history, this.#timeline, row))} with ${hex(this.#timeline.zxids[row]!)}`;
+    return [`the session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, expired at ${at}`];
+  }
+
+  /**
+   * Whether the answer to this operation let the client believe in its session, and its locks, when the txn in this row was
+   * made. The time counts from the request, so that a slow answer or a busy client causes no false alarm.
+   */
+  #believesAt(i: number, row: number): boolean {
+    const { operations, startedAt } = this.#history;
+    if (startedAt === 0 || operations.zxid[i]! <= 0) return false;
+    const promisedUntil = operations.invoked[i]! + BELIEF * (this.#timeouts.get(operations.session[i]!) ?? 0);
+    const disconnected = this.#disconnected.get(`${operations.proc[i]} ${operations.conn[i]}`) ?? promisedUntil;
+    return Math.min(promisedUntil, disconnected) > momentOf(this.#history, this.#timeline, row) + CLOCKS_US;
+  }
+
+  #headerOf(row: number): TxnHeader {
+    const { zxids, op, type, txn } = this.#timeline;
+    const body = type![row] === OpCode.multi ? txn!(row).body : null;
+    const hasFailed = body?.type === OpCode.multi && body.txns.some((sub) => sub.type === OpCode.error);
+    const kind =
+      type![row] === OpCode.closeSession ? "close" : type![row] === OpCode.error || hasFailed ? "error" : "write";
+    return { zxid: zxids[row]!, session: "", cxid: this.#history.operations.xid[op[row]!] ?? 0, kind };
+  }
+}
+
+/** Each epoch has committed a prefix of its txns; no reply may name a later one. */
+function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: Findings): void {
+  const { name, sentence, holds } = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
+  const committed = new Map<number, number>();
+  for (const zxid of zxids) committed.set(epochOf(zxid as Zxid), zxid);
+  for (let i = 0; i < operations.count; i++) {
+    const seenZxid = operations.zxid[i]!;
+    // An ensemble can be set up with a snapshot that no log leads to.
+    if (seenZxid < (zxids[0] ?? Number.POSITIVE_INFINITY)) continue;
+    const epoch = epochOf(seenZxid as Zxid);
+    const committedZxid = committed.get(epoch) ?? makeZxid(epoch, 0);
+    if (holds({ committedZxid, clients: [{ seenZxid, wentBack: false }] })) continue;
+    findings.add({
+      property: "C6 reads return only written values",
+      rule: RULE,
+      anomaly: "answer shows an uncommitted txn",
+      summary: `${name} fails: ${describeOp(operations, i)} was answered at ${hex(seenZxid)}, but that epoch has committed nothing after ${hex(committedZxid)}.`,
+      expected: sentence,
+      ops: [i],
+      line: operations.completeLine[i]!,
+      zxid: seenZxid,
+    });
+  }
+}
+
+const seconds = (us: number): string => `${(us / 1e6).toFixed(3)} s`;
