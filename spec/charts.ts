@@ -12,6 +12,7 @@ import { leadershipTransferMachine } from "./ensemble/leadership-transfer.machin
 import { learnerHandlerMachine } from "./ensemble/learner-handler.machine.ts";
 import { loginMachine } from "./ensemble/login.machine.ts";
 import { observedServerMachine } from "./ensemble/observed-server.machine.ts";
+import { reconfigMachine } from "./ensemble/reconfig.machine.ts";
 import {
   CLIENT_CONNECTION_EVENTS,
   ELECTION_EVENTS,
@@ -20,6 +21,7 @@ import {
   LOGIN_EVENTS,
   OBSERVED_SERVER_EVENTS,
   PEER_EVENTS,
+  RECONFIG_EVENTS,
   RECOVERY_EVENTS,
   SERVER_CONNECTION_EVENTS,
   SERVING_EVENTS,
@@ -71,6 +73,12 @@ export const charts: readonly Chart[] = [
     title: "Whom an observer learns from, a follower or the leader; one per observer.",
     machine: observedServerMachine,
     sources: OBSERVED_SERVER_EVENTS,
+  },
+  {
+    role: "Ensemble",
+    title: "How the configuration changes while the ensemble runs; one per server, with reconfigEnabled.",
+    machine: reconfigMachine,
+    sources: RECONFIG_EVENTS,
   },
   {
     role: "Ensemble",

@@ -9,6 +9,7 @@ import type { TransferEvent } from "./ensemble/leadership-transfer.machine.ts";
 import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts";
 import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
+import type { ReconfigEvent } from "./ensemble/reconfig.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
@@ -106,6 +107,16 @@ export const OBSERVED_SERVER_EVENTS: Sources<ObservedServerEvent> = {
   INQUIRY_CLOSED: "wire",
   TURN_ENDED: "inside",
   CLIENTS_ANSWERED: "inside",
+};
+
+export const RECONFIG_EVENTS: Sources<ReconfigEvent> = {
+  WRITE: "wire",
+  RECONFIG: "wire",
+  PROPOSED: "inside",
+  APPLIED: "inside",
+  RECOVERED: "disk",
+  ESTABLISHED: "inside",
+  ROLE_ENDED: "inside",
 };
 
 export const LOGIN_EVENTS: Sources<LoginEvent> = {

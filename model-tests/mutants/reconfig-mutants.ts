@@ -1,11 +1,13 @@
 /**
  * Mistakes that protocols for changing the members of an ensemble have had, planted in production's configurations
- * (src/server/replication/membership) and in their changes (src/server/replication/membership/live-reconfiguration.ts).
+ * (src/server/replication/membership) and in the reconfig chart, each of whose rules is deleted once.
  */
 
+import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
-import { type Membership, membershipText, parseMembership } from "../../src/server/config/ensemble/membership.ts";
+import { parseMembership } from "../../src/server/config/ensemble/membership.ts";
+import { Primary } from "../../src/server/replication/leader/primary.ts";
 import { EnsembleMembership } from "../../src/server/replication/membership/ensemble-membership.ts";
 import { JointConfiguration } from "../../src/server/replication/membership/joint-configuration.ts";
 import {
@@ -23,19 +25,31 @@ import {
   TWO_TO_THREE,
 } from "../models/reconfig/reconfig-checks.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "../models/reconfig/reconfig-model.ts";
+import { OTHER_ROLE } from "../models/servers/servers-checks.ts";
 import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
+import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
+import { type Deletion, serversMutant } from "./servers-mutants.ts";
 
 /** The new configuration alone decides from the proposal on. */
-class NewConfigurationOnly extends EnsembleMembership {
-  override propose(next: Membership): void {
-    this.activate(membershipText(next), true);
+class NewConfigurationOnly extends LiveReconfiguration {
+  readonly #membership: EnsembleMembership;
+
+  constructor(options: LiveReconfigurationOptions) {
+    super(options);
+    this.#membership = options.membership;
+  }
+
+  override proposed(configuration: string): void {
+    this.#membership.activate(configuration, true);
   }
 }
 
-/** The old configuration alone decides about the change. */
-class OldConfigurationOnly extends EnsembleMembership {
-  override propose(): void {}
+/** The primary proposes a reconfig like any other txn. */
+class Secretive extends Primary {
+  constructor(...[options, ...rest]: ConstructorParameters<typeof Primary>) {
+    super({ ...options, reconfig: { admitsWrite: () => options.reconfig.admitsWrite(), proposed: () => {} } }, ...rest);
+  }
 }
 
 /** Nobody remembers which configuration decided the present epoch. */
@@ -87,19 +101,15 @@ class Unversioned extends EnsembleMembership {
   }
 }
 
-/** A change that is logged and not applied takes no part in the next election. */
-class Unaware extends LiveReconfiguration {
-  constructor(options: LiveReconfigurationOptions) {
-    super({ ...options, member: Object.create(options.member, { uncommittedConfiguration: { value: null } }) });
-  }
+/** The reconfig chart without an event of a state, or without its `entry` or `after`. */
+function without(path: string, key: string): Partial<ZabParts> {
+  const remove = (node: ChartNode): void => void delete (key in node ? node : node.on!)[key];
+  return { reconfig: changed(reconfigMachine, { [path]: remove }) };
 }
 
-/** A leader that is being removed goes on proposing txns. */
-class Persistent extends LiveReconfiguration {
-  override get isRemoved(): boolean {
-    return false;
-  }
-}
+const never = (guard: string): Partial<ZabParts> => ({
+  reconfig: withGuards(reconfigMachine, { [guard]: () => false }),
+});
 
 /** The leader serves, and changes the configuration, before a quorum has the initial history of its epoch. */
 const hasty = peerMachine.provide({
@@ -118,14 +128,33 @@ interface ReconfigMutant {
 
 function mutant(name: string, { parts, bounds, only = false, ...known }: ReconfigMutant): Mutant {
   const liveness = known.killer.startsWith("L");
-  const load = async () => reconfigModel({ bounds, parts, liveness, only: only ? known.killer : undefined });
+  const load = async () =>
+    reconfigModel({ bounds, parts, goals: [known.killer], liveness, only: only ? known.killer : undefined });
   return { name, bounds: reconfigBoundsText(bounds), load, ...known };
 }
+
+/** Only whole servers have observers. */
+export const ROLE_DELETIONS: readonly Deletion[] = [
+  {
+    name: "a serving learner keeps its role",
+    story: "A reconfig makes it an observer, and it goes on following.",
+    before: /guard: "hasOtherRole",\s+target: "changingRole"/,
+    after: "",
+    faults: 0,
+  },
+  {
+    name: "a synchronized learner keeps its role",
+    story: "It was down during the reconfig that made it an observer, and follows for ever.",
+    before: /target: "\.serving",\s+actions: leave,/,
+    after: 'target: ".serving",',
+    faults: 1,
+  },
+].map((edit) => ({ ...edit, file: "spec/ensemble/reconfig.machine.js", bounds: OTHER_ROLE, killer: "Recovers" }));
 
 export const RECONFIG_MUTANTS: readonly Mutant[] = [
   mutant("a change needs only the new configuration", {
     story: "The servers of the old configuration that have not heard of the change elect a leader without it.",
-    parts: { EnsembleMembership: NewConfigurationOnly },
+    parts: { LiveReconfiguration: NewConfigurationOnly },
     bounds: TWO_TO_THREE,
     killer: "R1 JointQuorum",
     depth: 6,
@@ -133,7 +162,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("a change needs only the old configuration", {
     story: "The new configuration decides from then on, and a quorum of it may lack the change.",
-    parts: { EnsembleMembership: OldConfigurationOnly },
+    parts: without("joint", "entry"),
     bounds: ONE_TO_TWO,
     killer: "R1 JointQuorum",
     depth: 3,
@@ -191,7 +220,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     story:
       "A bug in production until this model found it: a single server is replaced by another, and leaves before that one hears of " +
       "the commit. Each of them then waits for the other.",
-    parts: { LiveReconfiguration: Unaware },
+    parts: never("reconfigLogged"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 8,
@@ -200,7 +229,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     story:
       "A bug in production: the only server of the new configuration crashes before it has logged the next txn. It cannot lead, because " +
       "the removed server has a longer history, and that one has no vote.",
-    parts: { LiveReconfiguration: Persistent },
+    parts: without("joint.removing", "WRITE"),
     bounds: THERE_AND_BACK,
     killer: "L2 AllKnowTheConfiguration",
     depth: 9,
@@ -214,4 +243,57 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 8,
   }),
+  mutant("the primary hides a reconfig from the chart", {
+    story: "So the old configuration alone commits it.",
+    parts: { Primary: Secretive },
+    bounds: ONE_TO_TWO,
+    killer: "R1 JointQuorum",
+    depth: 3,
+  }),
+  mutant("a second reconfig is not refused", {
+    story: "It is committed by the quorums of the first one, without a quorum of its own configuration.",
+    parts: without("joint", "RECONFIG"),
+    bounds: REPLACED,
+    killer: "R1 JointQuorum",
+    depth: 0,
+    only: true,
+  }),
+  mutant("the joint quorum outlasts the commit", {
+    story: "The leader refuses every later reconfig.",
+    parts: {
+      reconfig: changed(reconfigMachine, { "joint.proposed": (node) => Object.assign(node, { on: { APPLIED: {} } }) }),
+    },
+    bounds: { ...ONE_TO_TWO, crashes: 0 },
+    killer: "the configuration changes twice",
+    depth: 0,
+  }),
+  mutant("a leader does not notice its removal", {
+    story: "It proposes more txns, and leads on without a vote.",
+    parts: never("removesSelf"),
+    bounds: MOVED,
+    killer: "L2 AllKnowTheConfiguration",
+    depth: 0,
+  }),
+  mutant("a removed leader proposes after the commit", {
+    story: "Before it steps down, it logs a txn that the new configuration lacks.",
+    parts: without("removed", "WRITE"),
+    bounds: THERE_AND_BACK,
+    killer: "L2 AllKnowTheConfiguration",
+    depth: 0,
+  }),
+  mutant("a removed leader never steps down", {
+    story: "It keeps its followers, and proposes nothing.",
+    parts: without("removed", "after"),
+    bounds: MOVED,
+    killer: "L2 AllKnowTheConfiguration",
+    depth: 0,
+  }),
+  mutant("a leader without a vote stays", {
+    story: "It was elected to complete the reconfig that removes it, and leads on.",
+    parts: never("leadsWithoutVote"),
+    bounds: MOVED,
+    killer: "L2 AllKnowTheConfiguration",
+    depth: 0,
+  }),
+  ...ROLE_DELETIONS.map(serversMutant),
 ];

@@ -26,7 +26,7 @@ import {
 } from "../models/servers/servers-checks.ts";
 import { type ServersBounds, serversModel } from "../models/servers/servers-model.ts";
 
-interface Deletion extends Edit {
+export interface Deletion extends Edit {
   readonly name: string;
   readonly story: string;
   readonly bounds: ServersBounds;
@@ -174,7 +174,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "the primary does not tell of a proposed reconfig",
     story: "So the reconfig is committed without a quorum of the new configuration.",
     file: `${REPLICATION}/leader/primary.js`,
-    before: 'this.#options.reconfigProposed(body.data?.toString("utf8") ?? "");',
+    before: 'reconfig.proposed(body.data?.toString("utf8") ?? "");',
     after: ";",
     bounds: SHRINK,
     killer: "CommitHasQuorum",
@@ -222,12 +222,14 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   },
 ];
 
-export const SERVERS_MUTANTS: readonly Mutant[] = SERVERS_DELETIONS.map((deletion) => ({
+export const serversMutant = (deletion: Deletion): Mutant => ({
   ...deletion,
   bounds: serversBoundsText(deletion.bounds),
   depth: deletion.faults + 1,
   load: async () => serversModel(deletion.bounds, await runWith(deletion)),
-}));
+});
+
+export const SERVERS_MUTANTS: readonly Mutant[] = SERVERS_DELETIONS.map(serversMutant);
 
 async function runWith(edit: Edit): Promise<typeof runSchedule> {
   // The copy lies in the checkout, where it finds the packages.

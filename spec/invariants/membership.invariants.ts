@@ -53,9 +53,11 @@ export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
   {
     id: "L2",
     name: "AllKnowTheConfiguration",
-    sentence: "All servers are caught up (L1), also removed ones, and use the configuration that was committed last.",
+    sentence:
+      "All servers are caught up (L1), also removed ones, and use the configuration that was committed last, which contains their leader.",
     holds: (view) =>
       ZAB_LIVENESS.every((goal) => goal.holds(view)) &&
+      view.servers.every(({ role, self }) => role !== "leading" || view.configurations.at(-1)?.has(self) === true) &&
       view.servers.every(
         ({ configurationVersion }) => configurationVersion === (view.configurations.at(-1)?.txn?.[0] ?? 0),
       ),

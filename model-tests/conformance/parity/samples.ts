@@ -11,6 +11,7 @@ import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-tra
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
+import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
@@ -131,6 +132,20 @@ const observedServer = samples(
   },
 );
 
+const next = record({ voters: pick<readonly ServerId[]>([1 as ServerId], [1, 2, 3] as ServerId[]) });
+const place = record({
+  role: fc.constantFrom("leader", "follower", "observer"),
+  listed: fc.constantFrom("participant", "observer", null),
+});
+
+const reconfig = samples(reconfigMachine, record({ self: server }), {
+  PROPOSED: record({ next }),
+  RECOVERED: record({ next: fc.option(next) }),
+  ROLE_ENDED: record({ next: fc.option(next) }),
+  APPLIED: place,
+  ESTABLISHED: place,
+});
+
 const login = samples(
   loginMachine,
   record({ electionPort: fc.boolean(), learnerRequireSasl: fc.boolean(), serverRequireSasl: fc.boolean() }),
@@ -201,6 +216,7 @@ const all = [
   election,
   learnerHandler,
   observedServer,
+  reconfig,
   login,
   transfer,
   recovery,

@@ -8,6 +8,7 @@ import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-tra
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
+import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
@@ -29,6 +30,7 @@ import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./r
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
+import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-rig.ts";
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
 import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
@@ -204,6 +206,18 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       observedSetting("with observerMasterPort", 320, true),
       observedSetting("without observerMasterPort", 140, false),
+    ],
+  },
+  {
+    machine: reconfigMachine,
+    settings: [
+      {
+        name: "one of three servers",
+        leastPairs: 1000,
+        input: RECONFIG_INPUT,
+        alphabet: reconfigAlphabet,
+        rig: () => new ReconfigRig(),
+      },
     ],
   },
   {

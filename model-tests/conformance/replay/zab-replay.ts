@@ -195,6 +195,8 @@ export class ZabReplay {
       case "quorum lost":
         for (let i = 0; i < 2 && member.path === "leading.broadcast"; i++) member.fire("tick");
         return this.#gather();
+      case "reconfig timer":
+        return "the configuration of these servers does not change";
       case "leader loses patience":
         return member.fire("peer:xstate.after.initLimit") ? this.#gather() : "its timer does not run";
       case "leader takes":

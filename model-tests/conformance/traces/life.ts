@@ -150,7 +150,7 @@ export class Life implements Surroundings {
       this.refuse(
         "readable",
         `a chart named ${name}`,
-        "peer, election, recovery, observed, serving, transfer, learner.N or login.PORT.N",
+        "peer, election, recovery, observed, reconfig, serving, transfer, learner.N or login.PORT.N",
       );
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
@@ -242,6 +242,12 @@ export class Life implements Surroundings {
         return;
       case "OBSERVING":
         if (!this.peer.matches("observing.broadcast")) missing("the observer in broadcast");
+        return;
+      case "PROPOSED":
+        if (!this.peer.matches("leading.broadcast")) missing("the leader in broadcast");
+        return;
+      case "ESTABLISHED":
+        if (!this.peer.state.endsWith(".broadcast")) missing("the broadcast phase");
         return;
       case "HISTORY_SENT":
         if (this.#learners.get(name)?.historySent !== true) missing("DIFF, TRUNC or SNAP sent first");
@@ -459,7 +465,7 @@ function describe(line: TraceLine): string {
 /** The chart for a name. */
 function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
-  if (chart === "peer" || chart === "election" || chart === "recovery" || chart === "serving") return chart;
+  if (["peer", "election", "recovery", "serving", "reconfig"].includes(chart)) return chart;
   if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;

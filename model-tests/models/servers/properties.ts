@@ -16,7 +16,7 @@ export const INVARIANTS = [
 
 /** No assertion fails, no server reports an error, and no chart gets an event that it does not expect. */
 export const NO_COMPLAINT = "NoComplaint";
-/** Within half a minute after the last fault, all servers serve and all clients are answered or have expired. */
+/** Within half a minute after the last fault, all servers serve in their roles and all clients are answered or have expired. */
 export const RECOVERS = "Recovers";
 
 export type Goal =

@@ -10,7 +10,7 @@ import { isServed } from "../../../src/server/requests/connection/connection-tab
 import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { configOf } from "../../simulator/world.ts";
-import { CommitGhost, leads } from "./commit-ghost.ts";
+import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";
 import type { Fault, FaultTarget } from "./faults.ts";
 import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
 import { type Call, ScriptedClient } from "./scripted-client.ts";
@@ -204,6 +204,7 @@ class Run implements FaultTarget {
       ensemble.servers.every(
         ({ server }) =>
           server?.member.peer.state.endsWith(".broadcast") &&
+          hasListedRole(server) &&
           server.member.peer.context.newEpoch === this.#ghost.epochs.at(-1)?.epoch &&
           server.database.lastProcessedZxid >= (this.#ghost.log.at(-1)?.zxid ?? 0),
       );

@@ -24,11 +24,11 @@ import type { CommitGhost } from "./commit-ghost.ts";
 
 const SESSION_TIMEOUT_MS = 3000;
 
-const remove = (id: number): RawRequest => [
+const reconfig = (joiningServers: string | null, leavingServers: string | null): RawRequest => [
   OpCode.reconfig,
-  (writer) =>
-    ReconfigRequest.write(writer, { joiningServers: null, leavingServers: `${id}`, newMembers: null, curConfigId: -1 }),
+  (writer) => ReconfigRequest.write(writer, { joiningServers, leavingServers, newMembers: null, curConfigId: -1 }),
 ];
+const remove = (id: number): RawRequest => reconfig(null, `${id}`);
 
 const CALLS = {
   "create /a": create("/a"),
@@ -42,6 +42,8 @@ const CALLS = {
   "remove s1": remove(1),
   "remove s2": remove(2),
   "remove s3": remove(3),
+  "demote s1": reconfig("server.1=s1:2888:3888:observer", null),
+  "promote s1": reconfig("server.1=s1:2888:3888:participant", null),
 } as const satisfies Record<string, RawRequest>;
 
 export type Call = keyof typeof CALLS;

@@ -183,6 +183,7 @@ const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBoun
 });
 export const SHRINK = reconfig("reconfig to one", [["remove s2"], ["remove s1"]]);
 const WITHOUT_LEADER = reconfig("reconfig without the leader", [["remove s3"]]);
+export const OTHER_ROLE = reconfig("reconfig of a role", [["demote s1"], ["promote s1"], ["demote s1"]]);
 
 export function serversBoundsText({ stages }: ServersBounds): string {
   return stages.map(({ faults }) => [...new Set(faults.map(({ kind }) => kind))].join("|")).join(", then ");
@@ -202,6 +203,7 @@ export const SERVERS_CHECKS: readonly Check[] = [
   TRANSFER,
   SHRINK,
   WITHOUT_LEADER,
+  OTHER_ROLE,
 ].map((bounds) => ({
   name: `servers/${bounds.name}`,
   bounds: serversBoundsText(bounds),

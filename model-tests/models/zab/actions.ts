@@ -40,6 +40,7 @@ export class ZabActions implements ElectionSteps {
       | "snapshot"
       | "quorum"
       | "limit"
+      | "reconfig"
       | "connected"
       | "failed"
       | "gone"
@@ -71,6 +72,7 @@ export class ZabActions implements ElectionSteps {
       snapshot: world.serverEvent({ type: "SNAPSHOT_STEP" }),
       quorum: world.serverEvent({ type: "QUORUM_CHECK" }),
       limit: world.serverEvent({ type: "INIT_LIMIT" }),
+      reconfig: world.serverEvent({ type: "RECONFIG_TIMER" }),
       connected: world.serverEvent({ type: "CONNECTED" }),
       failed: world.serverEvent({ type: "CONNECT_FAILED" }),
       gone: world.serverEvent({ type: "LEADER_GONE" }),
@@ -175,6 +177,7 @@ export class ZabActions implements ElectionSteps {
     if (info.truncates) this.#alone("log truncated", server, this.#events.truncate);
     if (info.snapshots) this.#alone("snapshot step", server, this.#events.snapshot);
     if (info.lacksQuorum) this.#alone("quorum lost", server, this.#events.quorum);
+    if (info.hasReconfigTimer) this.#alone("reconfig timer", server, this.#events.reconfig);
     if (info.mayPropose && writesIn(budget) < this.#bounds.txns) this.#ask(server, budget);
     if (info.hasPatience) this.#patience(server, info, budget);
     if (info.connectingTo !== -1) this.#connecting(server, info.connectingTo);

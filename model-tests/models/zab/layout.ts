@@ -99,6 +99,7 @@ export const ACTION_KINDS = [
   "snapshot step",
   "propose",
   "quorum lost",
+  "reconfig timer",
   "leader loses patience",
   "leader takes",
   "learner takes",

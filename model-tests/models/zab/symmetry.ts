@@ -116,12 +116,16 @@ function signatureText({ peer, disk, tree, window, learner, leader }: ServerStat
 }
 
 function renameServer(state: ServerState, to: Rename): ServerState {
-  const { peer, leader, learner } = state;
+  const { peer, leader, learner, members } = state;
   const context = peer.context as PeerContext;
   const all = (ids: readonly ServerId[]): readonly ServerId[] => ids.map(to).sort((a, b) => a - b);
   return {
     ...state,
     self: to(state.self),
+    members: members && {
+      ...members,
+      chart: { ...members.chart, context: { ...(members.chart.context as object), self: to(state.self) } },
+    },
     peer: {
       ...peer,
       context: {

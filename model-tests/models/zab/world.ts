@@ -71,6 +71,7 @@ export interface ServerInfo {
   readonly snapshots: boolean;
   readonly mayPropose: boolean;
   readonly lacksQuorum: boolean;
+  readonly hasReconfigTimer: boolean;
   readonly hasPatience: boolean;
   readonly decides: Decides;
   /** Number of written txns that a crash may lose. */
@@ -351,6 +352,7 @@ export class ZabWorld {
       snapshots: disk.snapshot !== null && !stopped,
       mayPropose: serving,
       lacksQuorum,
+      hasReconfigTimer: state.members !== null && state.members.chart.armed.length > 0 && !stopped,
       hasPatience: path.startsWith("leading") && state.peer.armed.length > 0 && !stopped,
       decides: this.#decides(context),
       unsynced: disk.writing.length + disk.gathered.length,

@@ -53,7 +53,10 @@ export function zabModel({
     actionKinds: ORACLE_KINDS,
     kindOf: kindOfAction,
     isFault,
-    coverage: () => coverageOf([world.charts.peer.coverage, world.charts.handler.coverage]),
+    coverage: () => {
+      const { peer, handler, reconfig } = world.charts;
+      return coverageOf([peer.coverage, handler.coverage, ...(bounds.membership ? [reconfig.coverage] : [])]);
+    },
     storyboard: zabStoryboard(world, at),
   };
 }

@@ -7,6 +7,7 @@ import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
+import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
@@ -22,6 +23,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   serving: servingMachine,
   learner: learnerHandlerMachine,
   observed: observedServerMachine,
+  reconfig: reconfigMachine,
   transfer: leadershipTransferMachine,
 };
 

@@ -43,7 +43,9 @@ const zxid = named("zxid", Zxid);
 const id = named("id", S.Int);
 const chart = named(
   "chart",
-  S.String.pipe(S.pattern(/^(peer|election|recovery|observed|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/)),
+  S.String.pipe(
+    S.pattern(/^(peer|election|recovery|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/),
+  ),
 );
 /** "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns from a follower. */
 const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));

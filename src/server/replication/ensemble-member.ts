@@ -18,15 +18,16 @@ import { membershipOf } from "../config/config.ts";
 import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts";
 import type { Storage, StorageListener } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
+import { Prepare } from "../requests/write/prepare.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
 import { connectTimeoutMs, ElectionPort, type ElectionPortOptions } from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
 import { EARLY_LEARNERS, EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
-import { Primary } from "./leader/primary.ts";
+import { Primary, type PrimaryOptions } from "./leader/primary.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
-import { LiveReconfiguration, ROLE_CHANGE, STEP_DOWN } from "./membership/live-reconfiguration.ts";
+import { LiveReconfiguration } from "./membership/live-reconfiguration.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
 import { OwnPorts } from "./own-ports.ts";
 import { PacketLink } from "./packet-link.ts";
@@ -81,11 +82,16 @@ export class EnsembleMember {
   constructor(options: EnsembleMemberOptions) {
     this.#options = options;
     const { config } = options;
-    this.membership = new EnsembleMembership(membershipOf(config), (quorum) => this.#reconfiguration.decidedBy(quorum));
+    const charts = new ChartRunners(options);
+    this.membership = new EnsembleMembership(
+      membershipOf(config),
+      (quorum) => this.#reconfiguration.decidedBy(quorum),
+      () => this.#reconfiguration.next,
+    );
     if (options.configurationHistory !== undefined) this.membership.remember(options.configurationHistory);
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
-    this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this });
+    this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this, charts });
     this.#electionPort = new ElectionPort({
       ...options,
       membership: this.membership,
@@ -96,7 +102,7 @@ export class EnsembleMember {
       ...options,
       voters: () => this.quorum.voters,
       reaches: (id) => this.reaches(id),
-      charts: new ChartRunners(options),
+      charts,
       leader: () => this.peer.context.leader,
       look: (zxid, currentEpoch) => this.election?.look(zxid, currentEpoch),
       connect: (follower) => this.#connect(follower, config.observerMasterPort),
@@ -175,6 +181,7 @@ export class EnsembleMember {
       this.election.chart.start();
       this.ports.open("election");
     }
+    this.#reconfiguration.start();
     this.peer.start();
   }
 
@@ -186,7 +193,6 @@ export class EnsembleMember {
     leader?.tick(this.#ticks % 2 === 0);
     standalone?.tick();
     this.#peer.tick();
-    this.#reconfiguration.tick();
   }
 
   fire(timer: string): void {
@@ -194,8 +200,7 @@ export class EnsembleMember {
     else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
     else if (timer.startsWith("observed:")) this.observed.chart.fire(timer);
     else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
-    else if (timer === ROLE_CHANGE) this.#reconfiguration.changeRole();
-    else if (timer === STEP_DOWN) this.#reconfiguration.stepDown();
+    else if (timer.startsWith("reconfig:")) this.#reconfiguration.chart.fire(timer);
     else this.learnerMaster?.timer(timer);
   }
 
@@ -395,8 +400,10 @@ export class EnsembleMember {
     const { config, replica, service, environment, counters, report, unexpected, effects } = this.#options;
     const { serverId: self, tickTimeMs, containerCheckIntervalMs } = config;
     const times = { tickTimeMs, containerCheckIntervalMs };
-    const given = { self, ...times, replica, service, config, environment, counters, report };
-    const reconfiguration = this.#reconfiguration;
+    const reconfig = this.#reconfiguration;
+    const given = { self, ...times, replica, service, environment, counters, report, unexpected, reconfig };
+    const prepare: PrimaryOptions["prepare"] = (tracker) =>
+      new Prepare(replica.database, tracker, config, environment, replica.committedLog.memory, reconfig.reconfigure);
     return {
       open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
       suspend: (keepMs) => service.suspend(keepMs),
@@ -405,8 +412,7 @@ export class EnsembleMember {
       synced: () => service.synced(),
       revalidated: (sessionId, valid) => service.revalidated(sessionId, valid),
       renewed: () => service.renewed(),
-      primary: (broadcast, leadership) =>
-        new Primary({ ...given, unexpected, ...reconfiguration.forPrimary }, broadcast, leadership),
+      primary: (broadcast, leadership) => new Primary({ ...given, prepare }, broadcast, leadership),
     };
   }
 }

@@ -4,27 +4,24 @@
  */
 
 import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
-import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
-import type { Txn } from "../../../../src/common/protocol/txn.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
-import type { LeaderBroadcast, Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
-import type { Leadership, Primary } from "../../../../src/server/replication/leader/primary.ts";
+import { Primary } from "../../../../src/server/replication/leader/primary.ts";
 import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
 import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
-import type { WriteRequest } from "../../../../src/server/requests/upstream.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";
@@ -32,10 +29,11 @@ import { type Members, SameMembers } from "./members.ts";
 import { ModelDisk } from "./model-disk.ts";
 import { LeaderLink, LearnerLink, socketOf } from "./model-links.ts";
 import { ModelLog } from "./model-log.ts";
+import { primaryOptions, proposalOf, Refused } from "./model-prepare.ts";
 import { ModelState } from "./model-state.ts";
 import type { ServerOutput, Slot } from "./outputs.ts";
 import type { Charts, LeaderState, LearnerState, ServerEvent, ServerState, StartingServer } from "./server-state.ts";
-import { entriesOf, entryOf, fromLeader, fromLearner, type Packet, requestOf, txnOf, txnsOf } from "./values.ts";
+import { entriesOf, fromLeader, fromLearner, type Packet, requestOf, txnsOf } from "./values.ts";
 
 export interface MemberSetting {
   readonly parts: ZabParts;
@@ -66,7 +64,7 @@ export class Member {
     this.parts = parts;
     this.#stopped = state.stopped;
     this.charts = new StoredCharts(
-      { peer: charts.peer, "learner-handler": charts.handler },
+      { peer: charts.peer, "learner-handler": charts.handler, reconfig: charts.reconfig },
       storedCharts(state),
       (text) => this.alarm("Z10", text),
     );
@@ -103,10 +101,10 @@ export class Member {
     };
   }
 
-  /** Whether the server leads in the broadcast phase without a quorum of followers, or without having a vote. */
+  /** Whether the server leads in the broadcast phase without a quorum of followers. */
   get lacksQuorum(): boolean {
     const { leader } = this.peer.roles;
-    return leader !== null && leader.broadcast !== null && (!leader.hasQuorum || this.members.leadsOthers);
+    return leader !== null && leader.broadcast !== null && !leader.hasQuorum;
   }
 
   /** Its ends of all connections, which a crash closes. */
@@ -139,6 +137,7 @@ export class Member {
       // during them has the same results as one in the step before.
       while (this.peer.chart.matches("settling") && this.log.disk.busy) this.#finishOne();
     } catch (error) {
+      if (error instanceof Refused) return;
       this.#stop("Z10", error instanceof Error ? error.message : String(error));
     }
   }
@@ -147,6 +146,7 @@ export class Member {
     const { chart, roles } = this.peer;
     switch (event.type) {
       case "START":
+        this.members.start();
         return chart.start();
       case "ELECTED":
         return chart.send({ type: "ELECTED", leader: event.leader });
@@ -186,12 +186,11 @@ export class Member {
         // As if a learner had forwarded the request.
         return chart.hot.REQUEST?.(FORWARDER, requestOf(event.value));
       case "QUORUM_CHECK":
-        roles.leader?.tick(true);
-        return this.members.tick();
-      case "INIT_LIMIT": {
-        const [timer] = this.charts.slot("peer").stored.armed;
-        return timer === undefined ? undefined : chart.fire(`peer:${timer.id}`);
-      }
+        return roles.leader?.tick(true);
+      case "INIT_LIMIT":
+        return this.#fireTimerOf("peer");
+      case "RECONFIG_TIMER":
+        return this.#fireTimerOf("reconfig");
       case "RENUMBERED":
       case "CRASH":
       case "WIPE":
@@ -204,16 +203,20 @@ export class Member {
     const { chart } = this.peer;
     while (chart.matches("following.discovery.connecting")) {
       this.peer.leaderClosed("refused");
-      const [timer] = this.charts.slot("peer").stored.armed;
-      if (timer !== undefined) chart.fire(`peer:${timer.id}`);
+      this.#fireTimerOf("peer");
     }
+  }
+
+  #fireTimerOf(name: string): void {
+    const chart = this.charts.slot(name);
+    const [timer] = chart.stored.armed;
+    if (timer !== undefined) chart.fire(`${name}:${timer.id}`);
   }
 
   /** Timers of transfers and admissions. The states between their slices are covered by the replay models. */
   #fireTimers(): void {
     const { due } = this.charts;
     for (let id = due.shift(); id !== undefined; id = due.shift()) this.peer.roles.leader?.timer(id);
-    this.members.turnEnded();
   }
 
   #finishOne(): void {
@@ -277,7 +280,8 @@ export class Member {
         synced: nothing,
         revalidated: nothing,
         renewed: nothing,
-        primary: (broadcast, leadership) => new ModelPrimary(this, broadcast, leadership) as unknown as Primary,
+        primary: (broadcast, leadership) =>
+          new this.parts.Primary(primaryOptions(this, COUNTERS), broadcast, leadership),
       },
       election: {
         look: (zxid, currentEpoch) => this.out({ type: "looks", zxid, currentEpoch }),
@@ -365,7 +369,7 @@ export class Member {
         }),
         broadcast: leader.broadcast && {
           ...leader.broadcast,
-          outstanding: leader.broadcast.outstanding.map((txn) => proposalOf(txn[0], entryOf(txn))),
+          outstanding: leader.broadcast.outstanding.map(proposalOf),
         },
       });
     }
@@ -405,50 +409,12 @@ function learnerState({ link, history, broadcast }: LearnerRole["state"]): Learn
   };
 }
 
-function storedCharts({ peer, leader }: ServerState | StartingServer): Map<string, ChartState> {
+function storedCharts({ peer, leader, members }: ServerState | StartingServer): Map<string, ChartState> {
   const charts = new Map<string, ChartState>();
   if (peer !== null) charts.set("peer", peer);
+  if (members !== null) charts.set("reconfig", members.chart);
   for (const { from, slot, chart } of leader?.learners ?? []) charts.set(`learner.${socketOf(from, slot)}`, chart);
   return charts;
-}
-
-/** The cores only read the type of a txn, and no clock. */
-const WRITE = { type: OpCode.setData } as Txn;
-const RECONFIG = { type: OpCode.reconfig } as Txn;
-const proposalOf = (zxid: Zxid, entry: Buffer): Proposal => {
-  return { zxid, entry, txn: isChange(txnOf(zxid, entry)) ? RECONFIG : WRITE, proposedAtMs: 0 };
-};
-
-/**
- * Replaces Primary (src/server/replication), which turns requests into proposals. It has no sessions; a request is a number.
- */
-class ModelPrimary {
-  readonly mode = "leader";
-  readonly proof = { pinged: nothing, progress: nothing };
-  readonly closeLostSessions = nothing;
-  readonly tick = nothing;
-  readonly #member: Member;
-  readonly #broadcast: LeaderBroadcast;
-  readonly #leadership: Leadership;
-
-  constructor(member: Member, broadcast: LeaderBroadcast, leadership: Leadership) {
-    this.#member = member;
-    this.#broadcast = broadcast;
-    this.#leadership = leadership;
-  }
-
-  submit({ cxid: value }: WriteRequest): void {
-    if (this.#broadcast.exhausted) return this.#leadership.exhausted();
-    const zxid = this.#broadcast.nextZxid();
-    if (!this.#member.members.mayPropose([zxid, value])) return;
-    this.#member.out({ type: "broadcast", txn: [zxid, value] });
-    this.#broadcast.propose(proposalOf(zxid, entryOf([zxid, value])));
-  }
-
-  deliver({ zxid, entry }: Proposal): void {
-    this.#member.tree.deliver(zxid, entry);
-    this.#member.committed();
-  }
 }
 
 /** Constructor of what a member knows of its ensemble. */
@@ -459,7 +425,9 @@ export const PRODUCTION = {
   peer: peerMachine,
   handler: learnerHandlerMachine,
   recovery: recoveryMachine,
+  reconfig: reconfigMachine,
   ...ROLE_PARTS,
+  Primary,
   CommittedLog,
   Peer,
   JointConfiguration,

@@ -1,10 +1,10 @@
 /** What a server knows of the members of its ensemble. */
 
 import type { Txn } from "../../../../spec/invariants/zab-view.ts";
-import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import type { LearnerKind, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
-import { assert } from "../../../../src/common/assert.ts";
-import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import type { LearnerKind, ServerId } from "../../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../../../src/common/protocol/error-codes.ts";
+import type { PrimaryOptions } from "../../../../src/server/replication/leader/primary.ts";
 import type {
   EnsembleMembership,
   MembershipState,
@@ -16,7 +16,10 @@ import type {
 } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
 import { FIXED_MEMBERSHIP, type RoleMembership } from "../../../../src/server/replication/role-world.ts";
-import { configurationOf, isChange, lastChange, textOfChange, votersOfChange } from "./configurations.ts";
+import type { Reconfigure } from "../../../../src/server/requests/write/prepare.ts";
+import type { ChartState } from "../../../checker/chart-machine.ts";
+import type { StoredCharts } from "./chart-slot.ts";
+import { configurationOf, lastChange, textOfChange } from "./configurations.ts";
 import type { ModelLog } from "./model-log.ts";
 import type { ModelState } from "./model-state.ts";
 import { txnsOf } from "./values.ts";
@@ -29,6 +32,12 @@ interface MemberView {
   readonly log: ModelLog;
   readonly tree: ModelState;
   readonly peer: Peer;
+  readonly charts: StoredCharts;
+}
+
+export interface MembersState extends MembershipState {
+  /** The reconfig chart. */
+  readonly chart: ChartState;
 }
 
 interface MembersSetting {
@@ -42,22 +51,17 @@ interface MembersSetting {
 
 export interface Members {
   /** To be stored between two steps; null if the members never change. */
-  readonly state: MembershipState | null;
+  readonly state: MembersState | null;
   readonly kind: LearnerKind;
   readonly quorum: QuorumConfig;
   /** Text of the configuration for NEWLEADER. */
   readonly text: string;
   readonly forRoles: RoleMembership;
-  /** Whether this server leads although its configuration lacks it. */
-  readonly leadsOthers: boolean;
+  readonly reconfig: PrimaryOptions["reconfig"] & { readonly reconfigure: Reconfigure };
+  start(): void;
   treeReplaced(): void;
   /** A change was applied to the tree. */
   changed(txn: Txn): void;
-  /** A client wants this txn, which would be the next one. @returns whether it may be proposed */
-  mayPropose(txn: Txn): boolean;
-  tick(): void;
-  /** The end of a turn: timers without a delay. */
-  turnEnded(): void;
 }
 
 /** An ensemble whose configuration is the same on all servers and never changes. */
@@ -67,18 +71,13 @@ export class SameMembers implements Members {
   readonly quorum: QuorumConfig;
   readonly text = "";
   readonly forRoles = FIXED_MEMBERSHIP;
-  readonly leadsOthers = false;
+  readonly reconfig = { admitsWrite: () => true, proposed: nothing, reconfigure: () => ErrorCode.RECONFIGDISABLED };
+  readonly start = nothing;
   readonly treeReplaced = nothing;
   readonly changed = nothing;
-  readonly tick = nothing;
-  readonly turnEnded = nothing;
 
-  constructor(_member: MemberView, { quorum }: MembersSetting, _state: MembershipState | null) {
+  constructor(_member: MemberView, { quorum }: MembersSetting, _state: MembersState | null) {
     this.quorum = quorum;
-  }
-
-  mayPropose(): boolean {
-    return true;
   }
 }
 
@@ -88,13 +87,13 @@ export class ChangingMembers implements Members {
   readonly #configurations: EnsembleMembership;
   readonly #live: LiveReconfiguration;
   readonly #replica: LiveReconfigurationOptions["replica"];
-  #isDue = false;
 
-  constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembershipState | null) {
+  constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembersState | null) {
     this.#member = member;
     this.#configurations = new parts.EnsembleMembership(
       configurationOf(quorum.voters, 0),
       (decides) => this.#live.decidedBy(decides),
+      () => this.#live.next,
       new parts.JointConfiguration(),
     );
     if (state !== null) this.#configurations.resume(state);
@@ -141,14 +140,12 @@ export class ChangingMembers implements Members {
         election: null,
         ports: { update: nothing },
       },
-      timer: () => {
-        this.#isDue = true;
-      },
+      charts: member.charts,
     });
   }
 
-  get state(): MembershipState {
-    return this.#configurations.state;
+  get state(): MembersState {
+    return { ...this.#configurations.state, chart: this.#member.charts.slot("reconfig").stored };
   }
 
   get kind(): LearnerKind {
@@ -167,9 +164,12 @@ export class ChangingMembers implements Members {
     return this.#live.forRoles;
   }
 
-  get leadsOthers(): boolean {
-    const { self, peer } = this.#member;
-    return peer.roles.leader?.primary != null && !isVoter(this.quorum, self);
+  get reconfig(): LiveReconfiguration {
+    return this.#live;
+  }
+
+  start(): void {
+    this.#live.start();
   }
 
   treeReplaced(): void {
@@ -178,27 +178,5 @@ export class ChangingMembers implements Members {
 
   changed(txn: Txn): void {
     this.#replica.reconfigured(textOfChange(txn));
-  }
-
-  mayPropose(txn: Txn): boolean {
-    if (this.#live.isRemoved) return false;
-    if (!isChange(txn)) return true;
-    const { reconfigure, reconfigProposed } = this.#live.forPrimary;
-    const newMembers = membershipText(configurationOf(votersOfChange(txn), 0));
-    const ask = { joiningServers: null, leavingServers: null, newMembers, curConfigId: -1 };
-    const configuration = reconfigure(ask, txn[0] as Zxid, true);
-    if (typeof configuration !== "string") return false;
-    assert(configuration === textOfChange(txn), "The txn contains the configuration that production proposes.");
-    reconfigProposed(configuration);
-    return true;
-  }
-
-  tick(): void {
-    this.#live.tick();
-  }
-
-  turnEnded(): void {
-    if (this.#isDue) this.#live.changeRole();
-    this.#isDue = false;
   }
 }

@@ -26,6 +26,7 @@ export class ServerMachine {
     const charts = {
       peer: new ChartMachine(parts.peer),
       handler: new ChartMachine(parts.handler),
+      reconfig: new ChartMachine(parts.reconfig),
       recovery: new ChartMachine(parts.recovery),
     } as MemberSetting["charts"];
     this.setting = { parts, charts, quorum, committedLogLimit };

@@ -1,6 +1,7 @@
 /** State of a server between two steps of the model, and the events that can happen to it. */
 
 import type { LearnerHandlerEffect, learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../../spec/peer/setup.ts";
@@ -8,8 +9,8 @@ import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { LeaderBroadcastState } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LearnerBroadcastState } from "../../../../src/server/replication/learner/learner-broadcast.ts";
 import type { LearnerHistoryState } from "../../../../src/server/replication/learner/learner-history.ts";
-import type { MembershipState } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import type { ChartMachine, ChartState } from "../../../checker/chart-machine.ts";
+import type { MembersState } from "./members.ts";
 import type { DiskState, RecoveryChart } from "./model-disk.ts";
 import type { LogState } from "./model-log.ts";
 import type { TreeState } from "./model-state.ts";
@@ -48,7 +49,7 @@ export interface ServerState extends TreeState, LogState {
   readonly leader: LeaderState | null;
   readonly learner: LearnerState | null;
   /** The configurations that it knows; null if they never change. */
-  readonly members: MembershipState | null;
+  readonly members: MembersState | null;
   /** The server has stopped because of a violation. */
   readonly stopped: boolean;
 }
@@ -69,7 +70,7 @@ export type ServerEvent =
   | { readonly type: "FROM_LEARNER"; readonly from: ServerId; readonly slot: Slot; readonly packet: UpPacket }
   | { readonly type: "LOG_SYNCED" | "APPEND_LOST" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP" }
   | { readonly type: "PROPOSE"; readonly value: number }
-  | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" }
+  | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" | "RECONFIG_TIMER" }
   | { readonly type: "CRASH"; readonly kept: number }
   /** The server returns with an empty directory. */
   | { readonly type: "WIPE" };
@@ -78,5 +79,6 @@ export type ServerEvent =
 export interface Charts {
   readonly peer: ChartMachine<typeof peerMachine, PeerEffect>;
   readonly handler: ChartMachine<typeof learnerHandlerMachine, LearnerHandlerEffect>;
+  readonly reconfig: ChartMachine<typeof reconfigMachine>;
   readonly recovery: RecoveryChart;
 }

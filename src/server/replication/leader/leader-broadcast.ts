@@ -60,8 +60,6 @@ export class LeaderBroadcast {
   readonly #self: ServerId;
   /** The present quorum rule; changed by a reconfig. */
   quorum: QuorumConfig;
-  /** The quorum rule after the reconfig in progress. */
-  next: QuorumConfig | null = null;
   readonly #options: LeaderBroadcastOptions;
   /** Replaced instead of modified, because it is iterated for every proposal and every commit. */
   #links: readonly ForwardingLink[] = [];
@@ -218,8 +216,8 @@ export class LeaderBroadcast {
 
   /** The leader after the reconfig: this server if it still votes, otherwise a voter that has the txn. */
   #successor(zxid: Zxid): ServerId {
-    const { next } = this;
-    if (next === null || isVoter(next, this.#self)) return this.#self;
+    const next = this.quorum.also?.at(-1);
+    if (next === undefined || isVoter(next, this.#self)) return this.#self;
     return next.voters.find((id) => (this.#ackedUpTo.get(id) ?? NO_ZXID) >= zxid) ?? this.#self;
   }
 

@@ -17,9 +17,8 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ClientService } from "../../requests/client-service.ts";
-import type { ServingConfig } from "../../requests/serving-options.ts";
 import type { Upstream, WriteRequest } from "../../requests/upstream.ts";
-import { Prepare, type Reconfigure } from "../../requests/write/prepare.ts";
+import type { Prepare } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
 import { allowedRemovals, removable } from "./container-manager.ts";
@@ -42,16 +41,14 @@ export interface PrimaryOptions {
   readonly containerCheckIntervalMs: number;
   readonly replica: Replica;
   readonly service: ClientService;
-  readonly config: ServingConfig;
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly report: Reporter;
   unexpected(chart: string, state: string, event: string): void;
-  readonly reconfigure: Reconfigure;
-  /** Called before the proposal is sent, because it also needs a quorum of the new configuration. */
-  reconfigProposed(configuration: string): void;
-  /** Whether a reconfig has removed this leader: it may propose no more txns. */
-  isRemoved(): boolean;
+  /** Creates what turns requests into txns. */
+  prepare(tracker: SessionTracker): Prepare;
+  /** The reconfig chart. A request that it does not admit is dropped, and its server submits it to the next leader. */
+  readonly reconfig: { admitsWrite(): boolean; proposed(configuration: string): void };
 }
 
 const NO_BODY = Buffer.alloc(0);
@@ -79,7 +76,7 @@ export class Primary implements Upstream {
   /**
    * Requests that wait for the next leader, or for the end of a failed transfer; null if there is no reason to wait.
    */
-  #held: (() => void)[] | null;
+  #held: (() => void)[] | null = null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
 
@@ -89,9 +86,8 @@ export class Primary implements Upstream {
     this.broadcast = broadcast;
     this.mode = leadership.mode;
     this.serverId = options.self;
-    const { replica, config, environment } = options;
+    const { replica, environment } = options;
     this.establishedAtMs = environment.monotonicMs();
-    this.#held = options.isRemoved() ? [] : null;
     this.#containersCheckedMs = this.establishedAtMs;
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
@@ -99,8 +95,7 @@ export class Primary implements Upstream {
     });
     // Timeouts start again, because a leader cannot know how long a client has been silent under its predecessor (S7).
     this.tracker.restart(replica.database.sessions, this.establishedAtMs);
-    const { memory } = replica.committedLog;
-    this.#prepare = new Prepare(replica.database, this.tracker, config, environment, memory, options.reconfigure);
+    this.#prepare = options.prepare(this.tracker);
     this.proof = new LeadershipProof(options.self, broadcast, leadership.voters, leadership.ping);
   }
 
@@ -114,8 +109,8 @@ export class Primary implements Upstream {
 
   submit(request: WriteRequest): void {
     if (this.#held !== null) return void this.#held.push(this.submit.bind(this, copyOf(request)));
-    if (this.broadcast.exhausted && !this.#startNextEpoch()) return;
-    const { environment, counters } = this.#options;
+    const { environment, counters, reconfig } = this.#options;
+    if (!reconfig.admitsWrite() || (this.broadcast.exhausted && !this.#startNextEpoch())) return;
     const zxid = this.broadcast.nextZxid();
     const { txn, entry, exceeded } = this.#prepare.prepare(request, zxid, environment.wallMs());
     if (exceeded !== null) {
@@ -123,11 +118,11 @@ export class Primary implements Upstream {
       this.#options.report({ level: "warn", message: `A request is refused: ${exceeded}`, data });
     }
     const { body } = txn;
-    if (body.type === OpCode.reconfig) this.#options.reconfigProposed(body.data?.toString("utf8") ?? "");
+    // Before the proposal is sent, because it also needs a quorum of the new configuration.
+    if (body.type === OpCode.reconfig) reconfig.proposed(body.data?.toString("utf8") ?? "");
     counters.proposals++;
     counters.proposalSize.add(entry.length);
     this.broadcast.propose({ zxid, txn, entry, proposedAtMs: environment.monotonicMs() });
-    if (body.type === OpCode.reconfig && this.#options.isRemoved()) this.pause();
   }
 
   /** Submits a learner's request. `applied`: the last txn that the learner had applied when it sent it. */
@@ -144,7 +139,6 @@ export class Primary implements Upstream {
   }
 
   resume(): void {
-    if (this.#options.isRemoved()) return;
     const held = this.#held ?? [];
     this.#held = null;
     for (const submit of held) {
@@ -192,6 +186,7 @@ export class Primary implements Upstream {
    */
   revalidateFor(owner: ServerId, sessionId: SessionId, timeoutMs: number, answer: (valid: boolean) => void): void {
     if (this.#held !== null) return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+    if (!this.#options.reconfig.admitsWrite()) return;
     const valid = this.tracker.revalidate(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
     if (this.mode === "standalone") return answer(valid);
     if (this.broadcast.exhausted) return this.#leadership.exhausted();

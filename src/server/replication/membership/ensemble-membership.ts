@@ -2,8 +2,8 @@
  * The present members of this server's ensemble. Roles and cores read it whenever they need it and keep no copy,
  * because it can change while the server runs; charts are notified of changes by an event.
  */
-import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import { counterOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { counterOf, type Zxid } from "../../../../spec/vocabulary.ts";
 import {
   differences,
   type Membership,
@@ -21,7 +21,6 @@ export interface MembershipState {
   readonly text: string;
   /** The joint configuration, as in `currentEpoch`. */
   readonly note: string | null;
-  readonly proposed: QuorumConfig | null;
   readonly quorum: QuorumConfig;
 }
 
@@ -45,11 +44,8 @@ export class EnsembleMembership {
   #unfinished: QuorumConfig | null = null;
   /** Whether the configuration in the files contradicts a reconfig in the history without having a higher version. */
   #needsVersion = false;
-  /**
-   * The configuration of a reconfig that is proposed but not committed. Until then, a quorum of this configuration is
-   * needed as well.
-   */
-  #proposed: QuorumConfig | null = null;
+  /** The configuration of a reconfig that is under way, which the reconfig chart has. */
+  readonly #next: () => QuorumConfig | null;
   readonly #joint: JointConfiguration;
   /** Called when the quorum rule changes. */
   readonly #changed: (quorum: QuorumConfig) => void;
@@ -63,9 +59,11 @@ export class EnsembleMembership {
   constructor(
     current: Membership,
     changed: (quorum: QuorumConfig) => void = () => {},
+    next: () => QuorumConfig | null = () => null,
     joint: JointConfiguration = new JointConfiguration(),
   ) {
     this.#changed = changed;
+    this.#next = next;
     this.#joint = joint;
     this.#listed = current;
     this.#current = current;
@@ -83,15 +81,14 @@ export class EnsembleMembership {
   }
 
   get state(): MembershipState {
-    return { text: this.#text, note: this.#joint.note, proposed: this.#proposed, quorum: this.#quorum };
+    return { text: this.#text, note: this.#joint.note, quorum: this.#quorum };
   }
 
   /** Restores `state`. */
-  resume({ text, note, proposed, quorum }: MembershipState): void {
+  resume({ text, note, quorum }: MembershipState): void {
     const current = parseMembership(text);
     if (current !== null) this.#take(current);
     this.#joint.recovered(note);
-    this.#proposed = proposed;
     this.#quorum = quorum;
   }
 
@@ -124,7 +121,7 @@ export class EnsembleMembership {
     this.#standaloneHistory = note === STANDALONE_NOTE;
     this.#joint.recovered(note);
     if (this.#unfinished !== null) this.#joint.mayDecide(this.#unfinished);
-    this.#update();
+    this.update();
   }
 
   /**
@@ -135,7 +132,7 @@ export class EnsembleMembership {
     this.#standaloneHistory = false;
     if (role === "leader") {
       this.#joint.proposed(this.#own);
-      this.#update();
+      this.update();
     }
     return this.#joint.note;
   }
@@ -150,29 +147,6 @@ export class EnsembleMembership {
     this.#joint.promised(quorumOf(leaders), newLeaderText);
   }
 
-  roleEnded(): void {
-    this.#update();
-  }
-
-  /** Whether a reconfig is under way. */
-  get changing(): boolean {
-    return this.#proposed !== null;
-  }
-
-  /**
-   * Whether the newest configuration has a vote for the server: the one of a reconfig that is under way, or else the
-   * present one.
-   */
-  keeps(server: ServerId): boolean {
-    return isVoter(this.#proposed ?? this.#own, server);
-  }
-
-  /** This leader proposes a configuration; from now on quorums of both configurations are needed. */
-  propose(next: Membership): void {
-    this.#proposed = quorumOf(next);
-    this.#update();
-  }
-
   /**
    * The txn of a reconfig was applied to the tree. `committed`: false if it is only logged here. @returns the new note
    * for `currentEpoch`
@@ -182,7 +156,7 @@ export class EnsembleMembership {
     if (next === null) return this.#joint.note;
     this.#take(next);
     if (committed) this.#joint.decided(this.#own);
-    this.#update();
+    this.update();
     return this.#joint.note;
   }
 
@@ -207,7 +181,7 @@ export class EnsembleMembership {
       this.#take(listed);
       this.#needsVersion = isOther && last.version >= listed.version && differences(last, listed).length > 0;
     }
-    this.#update();
+    this.update();
   }
 
   /** Whether the configuration of this reconfig was replaced, so that its txn changes nothing when it is applied. */
@@ -230,7 +204,6 @@ export class EnsembleMembership {
   }
 
   #take(next: Membership): void {
-    this.#proposed = null;
     this.#needsVersion = false;
     this.#current = next;
     this.#own = quorumOf(next);
@@ -242,12 +215,14 @@ export class EnsembleMembership {
     this.#listed = this.#current;
     this.#unfinished = null;
     const changed = this.#joint.established();
-    this.#update();
+    this.update();
     return changed ? this.#joint.note : null;
   }
 
-  #update(): void {
-    const also = [...this.#joint.besides(this.#own), ...(this.#proposed === null ? [] : [this.#proposed])];
+  /** Computes the quorum rule, and reports a change. */
+  update(): void {
+    const next = this.#next();
+    const also = [...this.#joint.besides(this.#own), ...(next === null ? [] : [next])];
     const quorum = also.length === 0 ? this.#own : { ...this.#own, also };
     if (JSON.stringify(quorum) === JSON.stringify(this.#quorum)) return;
     this.#quorum = quorum;

@@ -1,14 +1,21 @@
 /**
  * Membership changes while the ensemble is running (`reconfigEnabled`; Leader.java, QuorumPeer.processReconfig). The
- * configuration is stored in a znode. Its txn is proposed like any other, needs a quorum of both the old and the new
- * configuration, and takes effect when it is committed. After a restart, a server finds its configuration in the tree,
- * unless the operator has edited the configured one; `src/server/replication/membership/joint-configuration.ts` handles
+ * configuration is stored in a znode, and the reconfig chart has the phases of a change. After a restart, a server finds
+ * its configuration in the tree, unless the operator has edited the configured one; joint-configuration.ts handles
  * changes that were interrupted by a crash.
  */
 
 import type { ElectionEvent } from "../../../../spec/election/counting.ts";
-import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import { type Epoch, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type ReconfigEffect,
+  type ReconfigEvent,
+  type ReconfigHot,
+  reconfigMachine,
+} from "../../../../spec/ensemble/reconfig.machine.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
+import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { type ConfigurationSettings, problemOfConfiguration, type ServerConfig } from "../../config/config.ts";
@@ -21,8 +28,8 @@ import {
 } from "../../config/ensemble/membership.ts";
 import { type ReconfigAsk, type Refusal, reconfigured } from "../../config/ensemble/reconfiguration.ts";
 import type { Storage } from "../../persistence/storage.ts";
+import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
-import type { PrimaryOptions } from "../leader/primary.ts";
 import type { OwnPorts } from "../own-ports.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
@@ -52,18 +59,17 @@ export interface LiveReconfigurationOptions {
     /** null on a standalone server, and in models without elections. */
     readonly election: { readonly chart: { send(event: ElectionEvent): void } } | null;
   };
-  readonly timer: (id: string, delayMs: number) => void;
+  readonly charts: Charts;
 }
 
-/**
- * Timer that ends a learner's role after a change of the configuration, so that a new voter follows as a voter at once.
- */
-export const ROLE_CHANGE = "membership:part";
-/** Timer that ends the role of a leader that was removed. Its learners hear of the change in the meantime. */
-export const STEP_DOWN = "membership:removed";
-const STEP_DOWN_MS = 20;
+interface ReconfigFunctions {
+  WRITE(): boolean;
+  RECONFIG: Reconfigure;
+}
 
 export class LiveReconfiguration {
+  /** Runs only with `reconfigEnabled`. */
+  readonly chart: RunningChart<typeof reconfigMachine, ReconfigFunctions>;
   readonly #options: LiveReconfigurationOptions;
   readonly #enabled: boolean;
   /** The configuration that was last passed to `membershipChanged`. */
@@ -77,39 +83,43 @@ export class LiveReconfiguration {
     this.#configured = options.membership.current;
     this.#enabled = config.reconfigEnabled && !config.standalone;
     if (this.#enabled) replica.reconfigured = (configuration) => this.#activated(configuration);
+    this.chart = options.charts.run(reconfigMachine, {
+      name: "reconfig",
+      input: () => ({ self: config.serverId }),
+      perform: (effect: ReconfigEffect) => this.#perform(effect),
+      handlers: (): HandlersOf<ReconfigHot, ReconfigFunctions> => ({
+        "write.admit": () => true,
+        "write.drop": () => false,
+        "reconfig.check": (ask, zxid, mayChange) => this.#newConfigurationText(ask, zxid, mayChange),
+        "reconfig.refuse": () => ErrorCode.RECONFIGINPROGRESS,
+      }),
+    });
+  }
+
+  start(): void {
+    if (this.#enabled) this.chart.start();
   }
 
   /** This server's role in the present configuration; a server that is not in it follows without a vote. */
   get kind(): LearnerKind {
-    const { config, membership } = this.#options;
-    if (!this.#enabled) return config.peerType;
-    return membership.current.servers.find((server) => server.id === config.serverId)?.kind ?? "participant";
+    return this.#enabled ? (this.#listed ?? "participant") : this.#options.config.peerType;
   }
 
-  /**
-   * Whether a reconfig has removed this leader, so that it may propose no more txns. The new configuration decides
-   * about these alone. If this server had logged one and all others had lost it in a crash, nobody could lead: they
-   * would need the vote of this server, whose history is longer, and which has no vote any more.
-   */
-  get isRemoved(): boolean {
-    const { membership, config } = this.#options;
-    return this.#enabled && !membership.keeps(config.serverId);
+  /** The configuration of the reconfig that is under way, or null. */
+  get next(): QuorumConfig | null {
+    return this.#enabled ? this.chart.context.next : null;
   }
 
-  /** The functions that a leader's primary needs for a client's reconfig. */
-  get forPrimary(): Pick<PrimaryOptions, "reconfigure" | "reconfigProposed" | "isRemoved"> {
-    return {
-      reconfigure: (ask, zxid, mayChange) => this.#newConfigurationText(ask, zxid, mayChange),
-      isRemoved: () => this.isRemoved,
-      reconfigProposed: (configuration) => {
-        const next = parseMembership(configuration);
-        const { membership, member } = this.#options;
-        if (next === null) return;
-        membership.propose(next);
-        const { leader } = member.roles;
-        if (leader?.broadcast != null) leader.broadcast.next = quorumOf(next);
-      },
-    };
+  admitsWrite(): boolean {
+    return this.chart.hot.WRITE?.() ?? true;
+  }
+
+  readonly reconfigure: Reconfigure = (ask, zxid, mayChange) =>
+    this.chart.hot.RECONFIG?.(ask, zxid, mayChange) ??
+    (this.#options.config.reconfigEnabled ? ErrorCode.UNIMPLEMENTED : ErrorCode.RECONFIGDISABLED);
+
+  proposed(configuration: string): void {
+    this.#send({ type: "PROPOSED", next: quorumOf(parseMembership(configuration)!) });
   }
 
   /** The configurations, for the peer's roles. */
@@ -119,12 +129,12 @@ export class LiveReconfiguration {
       recovered: (note) => {
         if (config.standalone) return refusalToRunStandalone(note, config.dataDir);
         membership.recovered(note);
-        this.#awaitsCommit();
+        this.#send({ type: "RECOVERED", next: this.#logged });
         this.#reportStoredConfigurations();
         return null;
       },
       noteFor: (role) => {
-        if (role === "leader") this.#leads(member.peer.context.newEpoch);
+        if (role === "leader" && this.#enabled) membership.establish(makeZxid(member.peer.context.newEpoch, 0));
         return membership.noteFor(role);
       },
       follows: (text) => {
@@ -137,8 +147,8 @@ export class LiveReconfiguration {
         if (note !== null) storage.writeNote(epoch, note);
       },
       roleEnded: () => {
-        this.#awaitsCommit();
-        membership.roleEnded();
+        this.#send({ type: "ROLE_ENDED", next: this.#logged });
+        membership.update();
       },
       get version() {
         return membership.current.version;
@@ -197,45 +207,44 @@ export class LiveReconfiguration {
     if (found !== "") report({ level: "warn", message });
   }
 
-  #leads(epoch: Epoch): void {
-    if (this.#enabled) this.#options.membership.establish(makeZxid(epoch, 0));
-  }
-
   #established(): void {
     if (!this.#enabled) return;
     this.#writeConfigNode();
     this.#notifyHost();
-    // The leader's configuration may give a joining server another role. It must not serve in the old one: whoever sees
-    // it serve may make it a voter, and an observer does not count for the new quorum.
-    this.changeRole();
+    this.#reached("ESTABLISHED");
   }
 
-  tick(): void {
-    this.stepDown();
-    this.changeRole();
+  get #listed(): LearnerKind | null {
+    const { config, membership } = this.#options;
+    return membership.current.servers.find((server) => server.id === config.serverId)?.kind ?? null;
   }
 
-  /**
-   * A leader that is not in the new configuration steps down. Its clients stay connected, as it follows the next
-   * leader.
-   */
-  stepDown(): void {
-    const { member, membership, config } = this.#options;
-    const isLeader = this.#enabled && member.roles.leader?.primary != null;
-    if (!isLeader || isVoter(membership.quorum, config.serverId)) return;
-    // All have the same history, so the highest number wins.
-    const successor = Math.max(...membership.quorum.voters) as ServerId;
-    member.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor });
+  #send(event: ReconfigEvent): void {
+    if (this.#enabled) this.chart.send(event);
   }
 
-  /** If this learner becomes a voter or stops being one, it ends its role and starts the new one. */
-  changeRole(): void {
-    const { member, membership } = this.#options;
-    const { peer, roles } = member;
-    if (!this.#enabled || roles.learner === null || peer.matches("observing") === (this.kind === "observer")) return;
-    // If the quorum rule has not changed, the chart has not been notified of the new configuration.
-    peer.send({ type: "MEMBERSHIP_CHANGED", quorum: membership.quorum, kind: this.kind });
-    roles.learner.connection.lost("this server has another role in the new configuration");
+  #reached(type: "APPLIED" | "ESTABLISHED"): void {
+    const { peer } = this.#options.member;
+    const role = peer.matches("leading") ? "leader" : peer.matches("observing") ? "observer" : "follower";
+    this.#send({ type, role, listed: this.#listed });
+  }
+
+  #perform(effect: ReconfigEffect): void {
+    const { membership, member } = this.#options;
+    const { quorum } = membership;
+    switch (effect.type) {
+      case "quorum.update":
+        return membership.update();
+      case "leader.stepDown":
+        // All have the same history, so the highest number wins.
+        return member.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor: Math.max(...quorum.voters) as ServerId });
+      case "learner.leave":
+        // If the quorum rule has not changed, the peer chart has not been notified of the new configuration.
+        member.peer.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
+        return member.roles.learner?.connection.lost("this server has another role in the new configuration");
+      default:
+        effect.type satisfies never;
+    }
   }
 
   #newConfigurationText(ask: ReconfigAsk, zxid: Zxid, mayChange: boolean): string | ErrorCode {
@@ -244,9 +253,6 @@ export class LiveReconfiguration {
       if (mayChange) report({ level: "warn", message: "a reconfig is refused", data: { reason } });
       return err;
     };
-    if (!config.reconfigEnabled) return ErrorCode.RECONFIGDISABLED;
-    if (config.standalone) return ErrorCode.UNIMPLEMENTED;
-    if (membership.changing) return ErrorCode.RECONFIGINPROGRESS;
     const next = reconfigured(membership.current, ask, config);
     if ("err" in next) return refuse(next);
     const text = membershipText({ ...next, version: zxid });
@@ -260,32 +266,26 @@ export class LiveReconfiguration {
     return text;
   }
 
-  /**
-   * A change that this server has logged and not applied may be committed, and all servers of the old configuration may
-   * have left: the new configuration takes part in the election.
-   */
-  #awaitsCommit(): void {
+  /** The configuration of a reconfig that this server has logged and not applied, or null. */
+  get #logged(): QuorumConfig | null {
     const { membership, member } = this.#options;
     const configuration = this.#enabled ? member.uncommittedConfiguration : null;
     const next = configuration === null || membership.isReplaced(configuration) ? null : parseMembership(configuration);
-    if (next !== null && next.version > membership.current.version) membership.propose(next);
+    return next !== null && next.version > membership.current.version ? quorumOf(next) : null;
   }
 
   #activated(configuration: string): void {
-    const { membership, member, storage, report, config } = this.#options;
+    const { membership, member, storage, report } = this.#options;
     if (membership.isReplaced(configuration)) return this.#writeConfigNode();
     // After an election, the txns that the last role logged are applied; the next leader decides whether they are committed.
     const { appliesUncommitted } = member;
     // A leader's initial history is committed when its epoch is established, and not before.
     const synchronizes = member.roles.learner?.history != null;
     const note = membership.activate(configuration, !appliesUncommitted && !synchronizes);
+    this.#reached("APPLIED");
     if (appliesUncommitted) return;
-    const isListed = membership.current.servers.some(({ id }) => id === config.serverId);
-    const removed = isListed ? "" : "; this server is no longer in it and can be stopped";
+    const removed = this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
     report({ level: "info", message: `the configuration has changed${removed}`, data: { configuration } });
-    // Deferred, because the learner is still processing its leader's packets.
-    this.#options.timer(ROLE_CHANGE, 0);
-    if (member.roles.leader !== null && this.isRemoved) this.#options.timer(STEP_DOWN, STEP_DOWN_MS);
     storage.writeNote(member.peer.context.currentEpoch, note);
     if (!synchronizes) this.#notifyHost();
   }

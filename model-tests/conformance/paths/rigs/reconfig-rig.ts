@@ -1,0 +1,163 @@
+/** The reconfig chart in a real LiveReconfiguration with its EnsembleMembership: inputs are the calls of roles and tree. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { ReconfigEvent } from "../../../../spec/ensemble/reconfig.machine.ts";
+import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { type Epoch, type LearnerKind, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
+import { errorName } from "../../../../src/common/protocol/error-codes.ts";
+import { membershipText, parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
+import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import {
+  LiveReconfiguration,
+  type LiveReconfigurationOptions,
+} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+export const RECONFIG_INPUT = { self: 1 as ServerId };
+
+const EPOCH = 1 as Epoch;
+const ROLES = { leader: "leading", follower: "following", observer: "observing" } as const;
+const NEXT = [{ next: { voters: [1, 2, 3] } }, { next: { voters: [2, 3] } }];
+const PLACES = Object.keys(ROLES).flatMap((role) =>
+  ["participant", "observer", null].map((listed) => ({ role, listed })),
+);
+
+const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
+  PROPOSED: NEXT,
+  RECOVERED: [{ next: null }, ...NEXT],
+  ROLE_ENDED: [{ next: null }, ...NEXT],
+  APPLIED: PLACES,
+  ESTABLISHED: PLACES,
+};
+
+export const reconfigAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+
+const nothing = (): void => {};
+
+export class ReconfigRig extends RecordingRig {
+  readonly timers = "reconfig";
+  readonly #membership: EnsembleMembership;
+  readonly #live: LiveReconfiguration;
+  readonly #replica = { database: { configText: null, setConfigText: nothing }, reconfigured: (_: string) => {} };
+  readonly #member;
+  #role = "";
+  #counter = 0;
+  /** The last MEMBERSHIP_CHANGED that the peer chart got. */
+  #told: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = { quorum: { voters: [] } };
+
+  constructor() {
+    super();
+    const out = (text: string): void => void this.outputs.push(`out ${text}`);
+    this.#member = {
+      peer: {
+        context: { currentEpoch: EPOCH },
+        matches: (state: string) => state === this.#role,
+        send: (event: { type: string; quorum: QuorumConfig; successor: ServerId }) => {
+          if (event.type === "MEMBERSHIP_CHANGED") this.#told = event;
+          else out(`${event.type} to ${event.successor}`);
+        },
+      },
+      roles: {
+        leader: { isFollowedBy: () => true },
+        learner: { connection: { lost: () => out(`leave as ${this.#told.kind}`) } },
+      },
+      appliesUncommitted: false,
+      uncommittedConfiguration: null as string | null,
+      ports: { update: nothing },
+      election: null,
+    };
+    this.#membership = new EnsembleMembership(
+      parseMembership(this.#configuration("participant"))!,
+      (quorum) => this.#live.decidedBy(quorum),
+      () => this.#live.next,
+    );
+    this.#live = new LiveReconfiguration({
+      config: {
+        serverId: RECONFIG_INPUT.self,
+        peerType: "participant",
+        standalone: false,
+        standaloneEnabled: false,
+        reconfigEnabled: true,
+        multiAddressEnabled: false,
+        extendedTypesEnabled: false,
+        dataDir: "",
+      },
+      storage: { writeNote: nothing },
+      replica: this.#replica,
+      environment: { wallMs: () => 0 },
+      report: nothing,
+      membership: this.#membership,
+      membershipChanged: nothing,
+      member: this.#member as unknown as LiveReconfigurationOptions["member"],
+      charts: new ChartRunners({
+        timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+        unexpected: (_, state, event) => out(`unexpected ${event} in ${state}`),
+        stepped: (_, from, event, to) => from !== "" && this.steps.push({ event, to }),
+      }),
+    });
+    this.#live.start();
+  }
+
+  cause(event: EventObject, _chart: Reference): string | null {
+    if (event.type.startsWith("xstate.after.")) {
+      this.#live.chart.fire(`reconfig:${event.type}`);
+      return this.steps.length === 0 ? "the timer has fired already" : null;
+    }
+    this.#cause(event as ReconfigEvent);
+    // In every state, the peer chart must know the joint quorum if and only if the reconfig chart has one.
+    const [told, wanted] = [this.#told.quorum.also?.at(-1), this.#live.next].map((it) => JSON.stringify(it ?? null));
+    if (told !== wanted) this.outputs.push(`out the peer chart also needs ${told}, not ${wanted}`);
+    return null;
+  }
+
+  #cause(event: ReconfigEvent): void {
+    const live = this.#live;
+    const textOf = ({ voters }: QuorumConfig) => this.#configuration(voters.length === 3 ? "participant" : null);
+    switch (event.type) {
+      case "WRITE":
+        return void this.outputs.push(`out admitted ${live.admitsWrite()}`);
+      case "RECONFIG": {
+        const ask = { joiningServers: null, leavingServers: "4", newMembers: null, curConfigId: -1 };
+        const answer = live.reconfigure(ask, makeZxid(EPOCH, ++this.#counter), true);
+        return void this.outputs.push(`out ${typeof answer === "string" ? "accepted" : errorName(answer)}`);
+      }
+      case "PROPOSED":
+        return live.proposed(textOf(event.next));
+      case "RECOVERED":
+      case "ROLE_ENDED":
+        this.#member.uncommittedConfiguration = event.next && textOf(event.next);
+        return void (event.type === "RECOVERED" ? live.forRoles.recovered(null) : live.forRoles.roleEnded());
+      case "APPLIED":
+        this.#role = ROLES[event.role];
+        return this.#replica.reconfigured(this.#configuration(event.listed));
+      case "ESTABLISHED":
+        this.#role = ROLES[event.role];
+        this.#membership.adopt(this.#configuration(event.listed));
+        return live.forRoles.established(EPOCH);
+    }
+  }
+
+  /** A newer configuration, in which the servers 2 and 3 vote. */
+  #configuration(listed: LearnerKind | null): string {
+    const own = listed === null ? "" : `server.1=s1:1:2:${listed}\n`;
+    const members = parseMembership(`${own}server.2=s2:1:2\nserver.3=s3:1:2`)!;
+    return membershipText({ ...members, version: makeZxid(EPOCH, ++this.#counter) });
+  }
+
+  expected({ type }: ChartEffect): readonly string[] {
+    if (type === "quorum.update") return [];
+    return [type === "leader.stepDown" ? "out LEADERSHIP_TRANSFERRED to 3" : `out leave as ${this.#live.kind}`];
+  }
+
+  expectedHot(handler: string): readonly string[] {
+    const outputs: Readonly<Record<string, string>> = {
+      "write.admit": "admitted true",
+      "write.drop": "admitted false",
+      "reconfig.check": "accepted",
+      "reconfig.refuse": "RECONFIGINPROGRESS",
+    };
+    return [`out ${outputs[handler]}`];
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * What production's `Primary` has around it in the Zab models. There are no sessions and no clock, and a request is a
+ * number, which becomes the value of its txn.
+ */
+
+import type { Txn as ModelTxn } from "../../../../spec/invariants/zab-view.ts";
+import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../../src/common/assert.ts";
+import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../../src/common/protocol/txn.ts";
+import type { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
+import type { Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
+import type { PrimaryOptions } from "../../../../src/server/replication/leader/primary.ts";
+import type { WriteRequest } from "../../../../src/server/requests/upstream.ts";
+import type { Prepare, Prepared } from "../../../../src/server/requests/write/prepare.ts";
+import { configurationOf, isChange, textOfChange, votersOfChange } from "./configurations.ts";
+import type { Members } from "./members.ts";
+import type { ModelState } from "./model-state.ts";
+import type { ServerOutput } from "./outputs.ts";
+import { entryOf } from "./values.ts";
+
+interface MemberView extends Pick<PrimaryOptions, "self"> {
+  readonly tree: ModelState;
+  readonly members: Members;
+  out(output: ServerOutput): void;
+  committed(): void;
+}
+
+const nothing = (): void => {};
+
+/** Thrown by a refused reconfig. Production proposes an error txn for it; the model saves that txn, and asks again. */
+export class Refused extends Error {}
+
+/** The cores only read the type of a txn, and the configuration in a reconfig. */
+export function proposalOf(txn: ModelTxn): Proposal {
+  const [zxid] = txn;
+  const body = isChange(txn)
+    ? { type: OpCode.reconfig, data: Buffer.from(textOfChange(txn)) }
+    : { type: OpCode.setData };
+  return { zxid, entry: entryOf(txn), txn: { zxid, type: body.type, body } as Txn, proposedAtMs: 0 };
+}
+
+export function primaryOptions(member: MemberView, counters: ServerCounters): PrimaryOptions {
+  const replica = {
+    database: { sessions: new Map(), ephemeralOwners: () => [] },
+    deliverTxn: ({ zxid }: Txn, entry: Buffer) => {
+      member.tree.deliver(zxid, entry);
+      member.committed();
+    },
+  };
+  const prepare = {
+    prepare: ({ cxid }: WriteRequest, zxid: Zxid) => prepared(member, [zxid, cxid]),
+    records: { applied: nothing },
+  };
+  return {
+    self: member.self,
+    tickTimeMs: 1,
+    containerCheckIntervalMs: Number.POSITIVE_INFINITY,
+    replica: replica as unknown as PrimaryOptions["replica"],
+    service: {} as PrimaryOptions["service"],
+    environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],
+    counters,
+    report: nothing,
+    unexpected: nothing,
+    prepare: () => prepare as unknown as Prepare,
+    reconfig: member.members.reconfig,
+  };
+}
+
+function prepared(member: MemberView, txn: ModelTxn): Prepared {
+  if (isChange(txn)) {
+    const newMembers = membershipText(configurationOf(votersOfChange(txn), 0));
+    const ask = { joiningServers: null, leavingServers: null, newMembers, curConfigId: -1 };
+    const configuration = member.members.reconfig.reconfigure(ask, txn[0], true);
+    if (typeof configuration !== "string") throw new Refused();
+    assert(configuration === textOfChange(txn), "The txn contains the configuration that production proposes.");
+  }
+  member.out({ type: "broadcast", txn });
+  return { ...proposalOf(txn), exceeded: null };
+}
