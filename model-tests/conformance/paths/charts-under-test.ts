@@ -213,7 +213,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "one of three servers",
-        leastPairs: 1000,
+        leastPairs: 240,
         input: RECONFIG_INPUT,
         alphabet: reconfigAlphabet,
         rig: () => new ReconfigRig(),

@@ -246,7 +246,8 @@ class Run implements FaultTarget {
         this.#happened(
           () => `s${id} ${role === "looking" || role === "recovering" ? `is ${role}` : `elects s${context.leader}`}`,
         );
-      if (state.endsWith(".broadcast")) seen.servedMs = Number.POSITIVE_INFINITY;
+      // The limit is for voters.
+      if (state.endsWith(".broadcast") || context.kind === "observer") seen.servedMs = Number.POSITIVE_INFINITY;
       else seen.servedMs = Math.min(seen.servedMs, this.#nowMs);
       seen.state = state;
     }

@@ -42,8 +42,8 @@ const CALLS = {
   "remove s1": remove(1),
   "remove s2": remove(2),
   "remove s3": remove(3),
-  "demote s1": reconfig("server.1=s1:2888:3888:observer", null),
-  "promote s1": reconfig("server.1=s1:2888:3888:participant", null),
+  "demote s1": reconfig("server.1=s1:2888:3888:observer;2181", null),
+  "promote s1": reconfig("server.1=s1:2888:3888:participant;2181", null),
 } as const satisfies Record<string, RawRequest>;
 
 export type Call = keyof typeof CALLS;

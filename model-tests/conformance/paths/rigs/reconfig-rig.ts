@@ -134,7 +134,7 @@ export class ReconfigRig extends RecordingRig {
         return this.#replica.reconfigured(this.#configuration(event.listed));
       case "ESTABLISHED":
         this.#role = ROLES[event.role];
-        this.#membership.adopt(this.#configuration(event.listed));
+        live.forRoles.follows(this.#configuration(event.listed));
         return live.forRoles.established(EPOCH);
     }
   }
