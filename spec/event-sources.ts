@@ -114,7 +114,7 @@ export const RECONFIG_EVENTS: Sources<ReconfigEvent> = {
   RECONFIG: "wire",
   PROPOSED: "inside",
   APPLIED: "inside",
-  RECOVERED: "disk",
+  LOADED: "disk",
   ESTABLISHED: "inside",
   ROLE_ENDED: "inside",
 };

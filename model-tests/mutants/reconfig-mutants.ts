@@ -255,7 +255,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     parts: without("joint", "RECONFIG"),
     bounds: REPLACED,
     killer: "R1 JointQuorum",
-    depth: 37 ,
+    depth: 37,
     only: true,
   }),
   mutant("the joint quorum outlasts the commit", {
@@ -265,14 +265,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     },
     bounds: { ...ONE_TO_TWO, crashes: 0 },
     killer: "the configuration changes twice",
-    depth: 15 ,
+    depth: 15,
   }),
   mutant("a leader does not notice its removal", {
     story: "It proposes more txns, and leads on without a vote.",
     parts: never("removesSelf"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
-    depth: 3 ,
+    depth: 3,
   }),
   mutant("a removed leader proposes after the commit", {
     story: "Before it steps down, it logs a txn that the new configuration lacks.",
@@ -286,14 +286,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     parts: without("removed", "after"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
-    depth: 3 ,
+    depth: 3,
   }),
   mutant("a leader without a vote stays", {
     story: "It was elected to complete the reconfig that removes it, and leads on.",
     parts: never("leadsWithoutVote"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
-    depth: 4 ,
+    depth: 4,
   }),
   ...ROLE_DELETIONS.map(serversMutant),
 ];

@@ -3,7 +3,7 @@
  * Reconfiguration of Primary/Backup Clusters" (ATC'12); Leader.java, QuorumPeer.processReconfig. Diagram: reconfig.
  *
  * A reconfig is a txn. From its proposal until it is applied, a quorum of the old and of the new configuration is needed.
- * The peer chart opens and ends the roles; its progress arrives here as RECOVERED, ESTABLISHED and ROLE_ENDED.
+ * The peer chart opens and ends the roles; its progress arrives here as LOADED, ESTABLISHED and ROLE_ENDED.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn } from "../chart-actions.ts";
@@ -23,8 +23,8 @@ export type ReconfigEvent =
   /** A leader is about to make a txn of any request; of a reconfig. */
   | { readonly type: "WRITE" | "RECONFIG" }
   | { readonly type: "PROPOSED"; readonly next: QuorumConfig }
-  /** `next`: the configuration of a reconfig that is logged here and not applied. */
-  | { readonly type: "RECOVERED" | "ROLE_ENDED"; readonly next: QuorumConfig | null }
+  /** The history was read from disk; a role has ended. `next`: of a reconfig that is logged here and not applied. */
+  | { readonly type: "LOADED" | "ROLE_ENDED"; readonly next: QuorumConfig | null }
   /** A reconfig was applied to the tree; the role begins to serve. */
   | {
       readonly type: "APPLIED" | "ESTABLISHED";
@@ -64,7 +64,7 @@ const life = reconfigSetup.createStateConfig({
   on: {
     WRITE: { actions: { type: "hot", params: { handler: "write.admit" } } },
     RECONFIG: { actions: { type: "hot", params: { handler: "reconfig.check" } } },
-    RECOVERED: awaitRole,
+    LOADED: awaitRole,
     ROLE_ENDED: awaitRole,
   },
   states: {

@@ -140,7 +140,7 @@ const place = record({
 
 const reconfig = samples(reconfigMachine, record({ self: server }), {
   PROPOSED: record({ next }),
-  RECOVERED: record({ next: fc.option(next) }),
+  LOADED: record({ next: fc.option(next) }),
   ROLE_ENDED: record({ next: fc.option(next) }),
   APPLIED: place,
   ESTABLISHED: place,

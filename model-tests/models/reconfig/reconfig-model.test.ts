@@ -26,7 +26,11 @@ test("servers that are in the same configurations can change their names, which 
 });
 
 /** These take seconds; `npm run check:mutants` runs all. */
-const SLOW = ["a synchronized server relies on the change at once", "a removed leader goes on proposing", "a second reconfig is not refused"];
+const SLOW = [
+  "a synchronized server relies on the change at once",
+  "a removed leader goes on proposing",
+  "a second reconfig is not refused",
+];
 
 test.for(RECONFIG_MUTANTS.filter(({ name }) => !SLOW.includes(name)))(
   "$name: $killer, on its shortest trace",

@@ -25,7 +25,7 @@ const PLACES = Object.keys(ROLES).flatMap((role) =>
 
 const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   PROPOSED: NEXT,
-  RECOVERED: [{ next: null }, ...NEXT],
+  LOADED: [{ next: null }, ...NEXT],
   ROLE_ENDED: [{ next: null }, ...NEXT],
   APPLIED: PLACES,
   ESTABLISHED: PLACES,
@@ -125,10 +125,10 @@ export class ReconfigRig extends RecordingRig {
       }
       case "PROPOSED":
         return live.proposed(textOf(event.next));
-      case "RECOVERED":
+      case "LOADED":
       case "ROLE_ENDED":
         this.#member.uncommittedConfiguration = event.next && textOf(event.next);
-        return void (event.type === "RECOVERED" ? live.forRoles.recovered(null) : live.forRoles.roleEnded());
+        return void (event.type === "LOADED" ? live.forRoles.recovered(null) : live.forRoles.roleEnded());
       case "APPLIED":
         this.#role = ROLES[event.role];
         return this.#replica.reconfigured(this.#configuration(event.listed));

@@ -129,7 +129,7 @@ export class LiveReconfiguration {
       recovered: (note) => {
         if (config.standalone) return refusalToRunStandalone(note, config.dataDir);
         membership.recovered(note);
-        this.#send({ type: "RECOVERED", next: this.#logged });
+        this.#send({ type: "LOADED", next: this.#logged });
         this.#reportStoredConfigurations();
         return null;
       },
