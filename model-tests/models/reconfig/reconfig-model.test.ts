@@ -1,8 +1,9 @@
 import { expect, test, vi } from "vitest";
+import { edited } from "../../../src/testing/support/edited-build.ts";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
-import { RECONFIG_MUTANTS } from "../../mutants/reconfig-mutants.ts";
+import { RECONFIG_MUTANTS, ROLE_DELETIONS } from "../../mutants/reconfig-mutants.ts";
 import { MOVED, ONE_TO_TWO } from "./reconfig-checks.ts";
 import { reconfigModel } from "./reconfig-model.ts";
 
@@ -30,6 +31,7 @@ const SLOW = [
   "a synchronized server relies on the change at once",
   "a removed leader goes on proposing",
   "a second reconfig is not refused",
+  ...ROLE_DELETIONS.map(({ name }) => name),
 ];
 
 test.for(RECONFIG_MUTANTS.filter(({ name }) => !SLOW.includes(name)))(
@@ -38,3 +40,7 @@ test.for(RECONFIG_MUTANTS.filter(({ name }) => !SLOW.includes(name)))(
     expect(await runMutant(mutant)).toMatchObject({ killed: true });
   },
 );
+
+test.for(ROLE_DELETIONS)("$name: the deleted code occurs exactly once in the build", (deletion) => {
+  expect(() => edited(deletion)).not.toThrow();
+});
