@@ -80,9 +80,11 @@ const LAYERS = {
       "model-tests",
     ],
   },
+  // The same workloads, nemeses and checker with servers in this process.
+  "linearizability/simulation": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
-  scripts: { imports: ["spec", "src/", "model-tests", "linearizability", "bench", "test"] },
+  scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },
 };
 LAYERS["src/cli/backup/commands"] = LAYERS["src/cli"];
 

@@ -16,7 +16,7 @@ const SYSTEM = [
 /** Searches, simulations and whatever else is generated from models and charts. */
 const MODELS = [
   "model-tests/**/*.test.ts",
-  "linearizability/checker/self-test/**/*.test.ts",
+  "linearizability/{checker/self-test,simulation}/**/*.test.ts",
   "scripts/{chart-coverage,diagrams}/*.test.ts",
 ];
 

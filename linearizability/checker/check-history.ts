@@ -5,17 +5,11 @@
 import type { History } from "../history/history.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
 import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
-import type { ServerLog } from "./witness/server-log.ts";
-import { checkByWitness, type WitnessVerdict } from "./witness/witness.ts";
+import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
 
 export type Result = "valid" | "violation" | "unknown";
 
-export interface CheckOptions {
-  /** The servers' logs (white box); null: only the clients' view is known (black box). */
-  readonly logs: readonly ServerLog[] | null;
-  readonly tickTimeMs: number;
-  /** Of the servers, in bytes; default: ZooKeeper's. */
-  readonly juteMaxBuffer?: number | undefined;
+export interface CheckOptions extends WitnessOptions {
   /** Runs only one of the algorithms; used by minimisation, which checks many histories. */
   readonly only?: "witness" | "search";
   /** Maximum number of states per partition in each round of the search. */

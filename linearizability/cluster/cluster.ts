@@ -5,17 +5,22 @@
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
+import type { ClientWorld } from "../../src/client/io.ts";
+import { systemWorld } from "../../src/client/system/system-world.ts";
+import { Random } from "../../src/testing/random.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
+import { ProcessDisks } from "./disk/process-disks.ts";
 import { Ensemble } from "./ensemble.ts";
 import { apacheLauncher, entryOf, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import { ServerProcess } from "./server-process.ts";
+import { SUPER_HEADERS } from "./super-user.ts";
+import { type Facility, type LinkKind, REAL_TIME, type Role, type Testbed } from "./testbed.ts";
 import { sleep, until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
-
-export type Role = "looking" | "following" | "leading" | "observing";
 
 interface ClusterEvents {
   started(server: ServerProcess): void;
@@ -33,8 +38,9 @@ export interface ClusterOptions {
   readonly directory: string;
   readonly settings: Settings;
   readonly events: ClusterEvents;
+  readonly facilities: readonly Facility[];
   /** Puts files into data directories before the first start. */
-  readonly prepare?: (members: readonly ServerProcess[]) => Promise<void>;
+  readonly prepare: (testbed: Testbed) => void;
 }
 
 /** `preAllocSize` is in KiB, and small because the run folder keeps all logs. */
@@ -50,8 +56,10 @@ const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
   observer: "observing",
 };
 
-export class Cluster extends Ensemble {
+export class Cluster extends Ensemble implements Testbed {
+  readonly time = REAL_TIME;
   readonly network: Network;
+  readonly disks: ProcessDisks;
   readonly #logs: readonly WriteStream[];
   readonly #options: ClusterOptions;
   readonly #roles = new Map<number, Role>();
@@ -59,38 +67,63 @@ export class Cluster extends Ensemble {
   #closed = false;
   /** Sentences about servers that ended unexpectedly. */
   readonly crashes: string[] = [];
-  /** Of the servers, and of the clients in this process. */
-  readonly time = new CpuAdjustedClock(() => [
+  /** It looks at the servers, and at the clients in this process. */
+  readonly patienceMs = new CpuAdjustedClock(() => [
     process.pid,
     ...this.servers.filter(({ healthy }) => healthy).map(({ pid }) => pid),
-  ]);
+  ]).nowMs;
 
   private constructor(options: ClusterOptions, network: Network) {
     super(network.servers.map((ports) => createServer(ports, network, options)));
     this.network = network;
+    this.disks = new ProcessDisks(this.servers, options.facilities, Random.of(options.seed, "disks"));
     this.#options = options;
     this.#logs = this.servers.map((server) => this.#supervise(server));
   }
 
   static async start(options: ClusterOptions): Promise<Cluster> {
     const cluster = new Cluster(options, await Network.open(options.servers, options.seed));
-    await options.prepare?.(cluster.servers);
+    options.prepare(cluster);
     cluster.startAll();
     cluster.#watchRoles();
     return cluster;
   }
 
-  /** The smallest majority. */
+  get voters(): readonly ServerProcess[] {
+    return this.servers;
+  }
+
   get quorum(): number {
     return Math.floor(this.servers.length / 2) + 1;
   }
 
-  /** Sets the members in a server's configuration for its next start. */
+  clientWorld(): ClientWorld {
+    return systemWorld;
+  }
+
+  memberLine({ ports }: ServerProcess): string {
+    return `${serverLine(ports)};${HOST}:${ports.client}`;
+  }
+
+  transfer(leader: ServerProcess, successor: ServerProcess): Promise<string | null> {
+    const url = `http://${HOST}:${leader.ports.admin}/commands/lead?server=${successor.id}`;
+    return fetch(url, { method: "POST", headers: SUPER_HEADERS })
+      .then(async (answer) => ((await answer.json()) as { error: string | null }).error)
+      .catch((error: Error) => error.message);
+  }
+
+  probe({ ports }: ServerProcess, port: LinkKind, bytes: Buffer, forMs: number): Promise<unknown> {
+    return exchange(ports[port], [bytes], forMs);
+  }
+
+  drift(): never {
+    throw new Error("The clock of a process cannot be changed");
+  }
+
   setMembers(server: ServerProcess, ids = this.ids): void {
     server.configure(() => configOf(server.ports, this.network, this.#options, ids));
   }
 
-  /** The role as last observed. */
   role(server: ServerProcess): Role {
     return server.running ? (this.#roles.get(server.id) ?? "looking") : "looking";
   }
@@ -107,11 +140,10 @@ export class Cluster extends Ensemble {
     await until(
       "every server to serve",
       async () => (await Promise.all(this.servers.map(serves))).every((one) => one),
-      { timeoutMs, everyMs: 100, nowMs: this.time.nowMs },
+      { timeoutMs, everyMs: 100, nowMs: this.patienceMs },
     );
   }
 
-  /** The last zxid that a server has applied; null while it does not serve. */
   async lastZxid(server: ServerProcess): Promise<number | null> {
     const answer = server.healthy ? await server.ask("srvr").catch(() => "") : "";
     const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
@@ -130,6 +162,7 @@ export class Cluster extends Ensemble {
     this.#closed = true;
     if (this.#poll !== null) clearInterval(this.#poll);
     await super[Symbol.asyncDispose]();
+    this.disks.cleanUp();
     await this.network.close();
     await Promise.all(this.#logs.map((log) => new Promise((resolve) => log.end(resolve))));
   }

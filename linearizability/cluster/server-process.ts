@@ -1,4 +1,5 @@
 /** A server process of Zoetrope or Apache ZooKeeper that can be started, stopped, paused and killed. */
+
 import { EventEmitter } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { execa } from "execa";
 import { askFourLetterWord, modeOf } from "../../src/cli/four-letter-query.ts";
 import { apacheLauncher, type Launch, type Launcher, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
+import type { Machine } from "./testbed.ts";
 import { until } from "./until.ts";
 
 const MAX_LOG_LENGTH = 2 ** 25;
@@ -32,7 +34,7 @@ interface ServerEvents {
   ended: [how: string, expected: boolean];
 }
 
-export class ServerProcess extends EventEmitter<ServerEvents> {
+export class ServerProcess extends EventEmitter<ServerEvents> implements Machine {
   readonly id: number;
   readonly ports: ServerPorts;
   readonly clientPort: number;
@@ -45,9 +47,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> {
   /** Output of all starts so far. */
   log = "";
   paused = false;
-  /** In a fault run: stopped by a nemesis that will restart it; nothing else may do so. */
   heldDown = false;
-  /** In a fault run: why the server may exit by itself at present; null: this would be unexpected. */
   excused: string | null = null;
   /** Resolves when the latest process is gone, to its exit code or to null if a signal ended it. */
   ended: Promise<number | null> = Promise.resolve(null);

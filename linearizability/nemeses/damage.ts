@@ -2,21 +2,8 @@
  * Damages or removes files of a stopped server. This affects only a minority, and no other fault is injected until the
  * server has caught up.
  */
-import {
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from "node:fs";
-import { basename, join } from "node:path";
 import type { Random } from "../../src/testing/random.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
+import type { DataFiles, Machine } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -25,10 +12,11 @@ const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 
 /** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
-type Damage = (member: ServerProcess, random: Random) => string | null;
+type Damage = (files: DataFiles, random: Random) => string | null;
 
 async function damaged(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
-  const member = context.random.chance(0.4) ? await context.leader() : await context.follower();
+  const member = await context.victim(0.4);
+  const files = context.cluster.disks.files(member);
   // All other servers must have all data before this one loses any.
   if (!(await everybodyServes(context, SYNCED_WITHIN_MS))) return;
   let done: string | null = null;
@@ -37,7 +25,7 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       member.heldDown = true;
       member.excused = "its files are damaged";
       await member.kill();
-      done = damage(member, context.random);
+      done = damage(files, context.random);
     },
     during: async () => {
       context.point([member.id], `server ${member.id}: ${done ?? "nothing to damage"}`);
@@ -47,7 +35,7 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       // The server refuses to start with these files, and the operator replaces them by an empty directory.
       context.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
       await member.kill();
-      setAside(member);
+      setAside(files);
     },
     heal: async () => {
       member.excused = null;
@@ -64,59 +52,31 @@ async function everybodyServes(context: NemesisContext, timeoutMs: number): Prom
   );
 }
 
-async function serves(context: NemesisContext, member: ServerProcess, timeoutMs: number): Promise<boolean> {
-  const untilMs = performance.now() + timeoutMs;
-  while (member.running && performance.now() < untilMs && !context.over) {
+async function serves(context: NemesisContext, member: Machine, timeoutMs: number): Promise<boolean> {
+  const { time } = context.cluster;
+  const untilMs = time.nowMs() + timeoutMs;
+  while (member.running && time.nowMs() < untilMs && !context.over) {
     if ((await context.cluster.lastZxid(member)) !== null) return true;
     await context.hold(100);
   }
   return false;
 }
 
-// ---- copies of removed files, which the checker reads as separate logs
-
-/** Creates a new folder beside the server's own. */
-function copyFolder({ directory }: ServerProcess): string {
-  for (let n = 1; ; n++) {
-    const folder = join(directory, `before-${n}`, "version-2");
-    if (existsSync(folder)) continue;
-    mkdirSync(folder, { recursive: true });
-    return folder;
-  }
-}
-
 /** Empties the directory of a stopped member. */
-function setAside(member: ServerProcess): void {
-  if (!existsSync(member.filesDir)) return;
-  const folder = copyFolder(member);
-  for (const name of readdirSync(member.filesDir)) move(join(member.filesDir, name), join(folder, name));
-}
-
-function move(from: string, to: string): void {
-  try {
-    renameSync(from, to);
-  } catch (error) {
-    // A small disk is a separate file system.
-    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
-    cpSync(from, to, { recursive: true });
-    rmSync(from, { recursive: true });
-  }
-}
-
-function keepLog(member: ServerProcess, file: string): void {
-  copyFileSync(file, join(copyFolder(member), basename(file)));
+function setAside(files: DataFiles): void {
+  files.keep(files.names());
+  for (const name of files.names()) files.remove(name);
 }
 
 // ---- kinds of damage
 
 /** Sorted by zxid, newest last. */
-function filesOf(directory: string, prefix: string): string[] {
-  if (!existsSync(directory)) return [];
+function namesOf(files: DataFiles, prefix: string): string[] {
   const zxid = (name: string) => Number.parseInt(name.slice(prefix.length), 16);
-  return readdirSync(directory)
+  return files
+    .names()
     .filter((name) => name.startsWith(prefix) && !Number.isNaN(zxid(name)))
-    .sort((a, b) => zxid(a) - zxid(b))
-    .map((name) => join(directory, name));
+    .sort((a, b) => zxid(a) - zxid(b));
 }
 
 /** Without the padding at the end. */
@@ -132,90 +92,90 @@ function flip(bytes: Buffer, at: number, random: Random): void {
 
 /** Within the last `span` bytes of a log's records. */
 function inTail(
+  files: DataFiles,
   file: string,
   span: number,
   change: (bytes: Buffer, from: number, end: number) => string,
 ): string | null {
-  const bytes = readFileSync(file);
+  const bytes = files.read(file);
   const end = lengthOf(bytes);
   if (end <= 32) return null;
   const said = change(bytes, Math.max(16, end - span), end);
-  writeFileSync(file, bytes);
-  return `${said} in ${file.slice(file.lastIndexOf("/") + 1)}`;
+  files.write(file, bytes);
+  return `${said} in ${file}`;
 }
 
-const damagedLogTail: Damage = (member, random) => {
-  const file = filesOf(member.filesDir, "log.").at(-1);
+const damagedLogTail: Damage = (files, random) => {
+  const file = namesOf(files, "log.").at(-1);
   if (file === undefined) return null;
-  keepLog(member, file);
+  files.keep([file]);
   switch (random.pick(["flip", "truncate", "zero"])) {
     case "flip":
-      return inTail(file, 400, (bytes, from, end) => {
+      return inTail(files, file, 400, (bytes, from, end) => {
         const at = random.int(from, end - 1);
         flip(bytes, at, random);
         return `a bit flipped at byte ${at}, ${end - at} before the end of the records,`;
       });
     case "zero":
-      return inTail(file, random.int(1, 600), (bytes, from, end) => {
+      return inTail(files, file, random.int(1, 600), (bytes, from, end) => {
         bytes.fill(0, from, end);
         return `the last ${end - from} bytes of the records zeroed`;
       });
     default: {
-      const end = lengthOf(readFileSync(file));
+      const end = lengthOf(files.read(file));
       const length = Math.max(0, end - random.int(1, 600));
-      truncateSync(file, length);
+      files.write(file, files.read(file).subarray(0, length));
       return `the log cut to ${length} of ${end} bytes`;
     }
   }
 };
 
-const damagedLogMiddle: Damage = (member, random) => {
-  const logs = filesOf(member.filesDir, "log.");
+const damagedLogMiddle: Damage = (files, random) => {
+  const logs = namesOf(files, "log.");
   if (logs.length === 0) return null;
   const file = random.pick(logs);
-  keepLog(member, file);
-  return inTail(file, Number.MAX_SAFE_INTEGER, (bytes, from, end) => {
+  files.keep([file]);
+  return inTail(files, file, Number.MAX_SAFE_INTEGER, (bytes, from, end) => {
     const at = random.int(from, end - 1);
     flip(bytes, at, random);
     return `a bit flipped at byte ${at} of ${end}`;
   });
 };
 
-const damagedSnapshot: Damage = ({ filesDir }, random) => {
-  const file = filesOf(filesDir, "snapshot.").at(-1);
+const damagedSnapshot: Damage = (files, random) => {
+  const file = namesOf(files, "snapshot.").at(-1);
   if (file === undefined) return null;
-  const bytes = readFileSync(file);
-  const name = file.slice(file.lastIndexOf("/") + 1);
+  const bytes = files.read(file);
   if (random.chance(0.5)) {
-    truncateSync(file, random.int(0, bytes.length - 1));
-    return `${name} cut`;
+    files.write(file, bytes.subarray(0, random.int(0, bytes.length - 1)));
+    return `${file} cut`;
   }
   const at = random.int(0, bytes.length - 1);
   flip(bytes, at, random);
-  writeFileSync(file, bytes);
-  return `a bit flipped at byte ${at} of ${name}`;
+  files.write(file, bytes);
+  return `a bit flipped at byte ${at} of ${file}`;
 };
 
-const damagedEpoch: Damage = ({ filesDir }, random) => {
-  const file = join(filesDir, random.pick(["currentEpoch", "acceptedEpoch"]));
-  if (!existsSync(file)) return null;
-  const name = file.slice(file.lastIndexOf("/") + 1);
+const damagedEpoch: Damage = (files, random) => {
+  const file = random.pick(["currentEpoch", "acceptedEpoch"]);
+  if (!files.names().includes(file)) return null;
   const text = random.pick(["", "x", "-7", "\0\0"]);
   if (random.chance(0.3)) {
-    rmSync(file);
-    return `${name} removed`;
+    files.remove(file);
+    return `${file} removed`;
   }
-  writeFileSync(file, text);
-  return `${name} reads ${JSON.stringify(text)}`;
+  files.write(file, Buffer.from(text));
+  return `${file} reads ${JSON.stringify(text)}`;
 };
 
-const wiped: Damage = (member) => {
-  setAside(member);
+const wiped: Damage = (files) => {
+  setAside(files);
   return "its data directory emptied";
 };
 
 function nemesis(name: string, about: string, kind: string, damage: Damage): Nemesis {
-  return { name, about, kind: "process", exclusive: true, strike: (context) => damaged(context, kind, damage) };
+  const lacks: Nemesis["lacks"] = ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null);
+  return { name, about, kind: "process", exclusive: true, lacks, strike: (context) => damaged(context, kind, damage) };
 }
 
 export const DAMAGE_NEMESES: readonly Nemesis[] = [

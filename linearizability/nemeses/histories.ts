@@ -10,6 +10,7 @@ const snapshots: Nemesis = {
   settings: { snapCount: "60", commitLogCount: "20" },
   strike: async (context, holdMs) => {
     const members = context.random.chance(0.3) ? [await context.leader()] : context.minority();
+    if (members.length === 0) return;
     await context.fault(ids(members), `${named(members)} away for many snapshots`, {
       inject: async () => {
         for (const member of members) member.heldDown = true;
@@ -26,9 +27,9 @@ const endOfEpoch: Nemesis = {
   about: "data directories whose last zxid is close to the counter's maximum; then several changes of leader",
   kind: "process",
   changesLeader: true,
-  prepare: async (members, random) => {
+  prepare: ({ servers, disks }, random) => {
     const left = random.int(0, 3);
-    for (const member of members) seedDataDir(member.filesDir, nearEndOfEpoch(1, left));
+    for (const member of servers) seedDataDir(disks.files(member), nearEndOfEpoch(1, left));
   },
   strike: async (context, holdMs) => {
     const leader = await context.leader();

@@ -4,11 +4,11 @@ import { DAMAGE_NEMESES } from "./damage.ts";
 import { DISK_NEMESES } from "./disks.ts";
 import { HISTORY_NEMESES } from "./histories.ts";
 import { LINK_NEMESES } from "./links.ts";
-import { LOST_WRITES_NEMESES } from "./lost-writes.ts";
 import { MEMBERSHIP_NEMESES } from "./membership.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { OPERATOR_NEMESES } from "./operator.ts";
 import { PARTITION_NEMESES } from "./partitions.ts";
+import { POWER_NEMESES } from "./power.ts";
 import { PROCESS_NEMESES } from "./processes.ts";
 
 export const NEMESES: readonly Nemesis[] = [
@@ -16,7 +16,7 @@ export const NEMESES: readonly Nemesis[] = [
   ...PARTITION_NEMESES,
   ...LINK_NEMESES,
   ...DISK_NEMESES,
-  ...LOST_WRITES_NEMESES,
+  ...POWER_NEMESES,
   ...DAMAGE_NEMESES,
   ...HISTORY_NEMESES,
   ...CLIENT_NEMESES,

@@ -1,12 +1,13 @@
 /** Faults of links: slow, uneven, silent, or broken in the middle of a message. */
-import type { Link } from "../cluster/network/link.ts";
+
 import type { Disturbance } from "../cluster/network/wire.ts";
+import type { Route } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
 interface Plan {
   readonly targets: readonly number[];
   readonly detail: string;
-  readonly links: readonly Link[];
+  readonly links: readonly Route[];
   readonly disturbance: Disturbance;
   /** Whether existing connections are reset when the fault begins. */
   readonly reset?: boolean;
@@ -32,7 +33,7 @@ async function disturb(
 
 /** Links of one server or of all, with or without those of clients. */
 function some(context: NemesisContext): {
-  readonly links: readonly Link[];
+  readonly links: readonly Route[];
   readonly targets: readonly number[];
   readonly where: string;
 } {
@@ -129,4 +130,27 @@ const byteByByte: Nemesis = {
   },
 };
 
-export const LINK_NEMESES: readonly Nemesis[] = [slow, jitter, halfOpen, resetMidFrame, tornFrames, byteByByte];
+const resetOne: Nemesis = {
+  name: "reset-one",
+  about: "some of the connections of one server are reset",
+  kind: "network",
+  aimable: true,
+  strike: async (context) => {
+    const { id } = await context.victim();
+    const { peerLinks, clientLinks } = context.cluster.network;
+    const own = [...peerLinks, ...clientLinks].filter(({ from, to }) => from === id || to === id);
+    const chosen = own.filter(({ connections }) => connections > 0 && context.random.chance(0.6));
+    for (const link of chosen) link.reset();
+    context.point([id], `${chosen.length} links of server ${id} reset`);
+  },
+};
+
+export const LINK_NEMESES: readonly Nemesis[] = [
+  resetOne,
+  slow,
+  jitter,
+  halfOpen,
+  resetMidFrame,
+  tornFrames,
+  byteByByte,
+];

@@ -1,10 +1,10 @@
 /**
  * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that claim to be members.
  */
+
 import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
-import { exchange } from "../../src/testing/support/tcp-client.ts";
-import { PEER_PORTS } from "../cluster/network/network.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
+import { type Machine, PEER_PORTS } from "../cluster/testbed.ts";
+import { several } from "../workloads/workload-context.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -16,7 +16,7 @@ const UNKNOWN_PEERS = 6;
  */
 async function restartWith(
   context: NemesisContext,
-  members: readonly ServerProcess[],
+  members: readonly Machine[],
   listed: readonly number[],
 ): Promise<void> {
   for (const member of context.random.shuffled(members)) {
@@ -66,16 +66,11 @@ const unknownPeers: Nemesis = {
     const { cluster, random } = context;
     const one = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
-      const { ports } = random.pick(cluster.servers);
-      await exchange(ports[port], [invalidMessage(port, cluster.ids, random)], 300);
+      await cluster.probe(random.pick(cluster.servers), port, invalidMessage(port, cluster.ids, random), 300);
     };
     await context.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
       inject: () => {},
-      during: async () => {
-        const untilMs = performance.now() + holdMs;
-        while (!context.over && performance.now() < untilMs)
-          await Promise.all(Array.from({ length: UNKNOWN_PEERS }, one));
-      },
+      during: () => context.repeat(holdMs, () => Promise.all([several(UNKNOWN_PEERS, one), context.hold(20)])),
       heal: () => {},
     });
   },

@@ -2,10 +2,8 @@
  * Definition of a nemesis and its context. A strike injects a fault, waits, and heals it; injection and heal are
  * recorded in the history.
  */
-import { setTimeout as wait } from "node:timers/promises";
 import type { Random } from "../../src/testing/random.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
+import type { Facility, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
 import type { Recorder } from "../run/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
@@ -25,17 +23,18 @@ export interface Nemesis {
   readonly kind: "process" | "network" | "clients";
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
-  /** A sentence why it cannot run here; null if it can. */
+  /** Whether it can strike any given server at once, and affects no other. */
+  readonly aimable?: true;
+  readonly needs?: Facility;
+  /** A sentence why it cannot run with this ensemble; null if it can. */
   readonly lacks?: (cluster: { readonly kind: string; readonly servers: number }) => string | null;
   /** Called before the servers start for the first time. */
-  readonly prepare?: (members: readonly ServerProcess[], random: Random) => Promise<void>;
-  /** Called after the servers have ended for the last time. */
-  readonly cleanUp?: (members: readonly ServerProcess[]) => Promise<void>;
+  readonly prepare?: (cluster: Testbed, random: Random) => void;
   readonly strike: (context: NemesisContext, holdMs: number) => Promise<void>;
 }
 
 export interface NemesisContextOptions {
-  readonly cluster: Cluster;
+  readonly cluster: Testbed;
   readonly workloadContext: WorkloadContext;
   readonly recorder: Recorder;
   readonly random: Random;
@@ -43,11 +42,15 @@ export interface NemesisContextOptions {
   /** Aborted when the run ends, so that faults are healed at once. */
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
+  /** The server to strike, whatever its role; default: the nemesis chooses. */
+  readonly aim?: Machine | undefined;
+  /** Called just before a fault hits these servers. */
+  readonly hits?: (targets: readonly number[]) => void;
 }
 
 /** Context of one strike. */
 export class NemesisContext {
-  readonly cluster: Cluster;
+  readonly cluster: Testbed;
   readonly workloadContext: WorkloadContext;
   readonly random: Random;
   readonly #options: NemesisContextOptions;
@@ -64,8 +67,14 @@ export class NemesisContext {
   }
 
   /** Waits; ends early when the run ends. */
-  async hold(ms: number): Promise<void> {
-    await wait(ms, undefined, { signal: this.#options.signal }).catch(() => {});
+  hold(ms: number): Promise<void> {
+    return this.cluster.time.sleep(ms, this.#options.signal);
+  }
+
+  /** Calls `act` again and again, until the time or the run is over. */
+  async repeat(forMs: number, act: () => Promise<unknown>): Promise<void> {
+    const { time } = this.cluster;
+    for (const untilMs = time.nowMs() + forMs; !this.over && time.nowMs() < untilMs; ) await act();
   }
 
   /** Runs `during` while the fault is active; `heal` runs in any case. */
@@ -76,6 +85,7 @@ export class NemesisContext {
   ): Promise<void> {
     const { recorder, nemesis, say } = this.#options;
     const fault = recorder.nextFault(nemesis);
+    this.#options.hits?.(targets);
     recorder.fault({ fault, nemesis, action: "inject", targets, detail });
     say(`${nemesis}: ${detail}`);
     try {
@@ -91,33 +101,44 @@ export class NemesisContext {
   /** Records a fault that cannot be healed. */
   point(targets: readonly number[], detail: string): void {
     const { recorder, nemesis, say } = this.#options;
+    this.#options.hits?.(targets);
     recorder.fault({ fault: recorder.nextFault(nemesis), nemesis, action: "point", targets, detail });
     say(`${nemesis}: ${detail}`);
   }
 
   /** The leader as last observed; a random server if there is none. */
-  async leader(): Promise<ServerProcess> {
-    return this.cluster.leader().catch(() => this.random.pick(this.cluster.servers));
+  async leader(): Promise<Machine> {
+    return this.#options.aim ?? this.cluster.leader().catch(() => this.random.pick(this.cluster.servers));
   }
 
-  async follower(): Promise<ServerProcess> {
-    const leader = await this.leader();
-    return this.random.pick(this.cluster.servers.filter((member) => member !== leader));
+  async follower(): Promise<Machine> {
+    return this.#options.aim ?? this.other(await this.leader());
+  }
+
+  /** The leader with this probability, otherwise a follower. */
+  victim(leaderShare = 0.5): Promise<Machine> {
+    return this.random.chance(leaderShare) ? this.leader() : this.follower();
+  }
+
+  /** A random server besides this one, if there is any. */
+  other(server: Machine): Machine {
+    const others = this.cluster.servers.filter((member) => member !== server);
+    return others.length === 0 ? server : this.random.pick(others);
   }
 
   /** A random set of servers whose loss leaves a quorum. */
-  minority(): ServerProcess[] {
-    const { servers: members, quorum } = this.cluster;
+  minority(): Machine[] {
+    const { voters: members, quorum } = this.cluster;
     return this.random.shuffled(members).slice(0, members.length - quorum);
   }
 }
 
-export function ids(members: readonly ServerProcess[]): number[] {
+export function ids(members: readonly Machine[]): number[] {
   return members.map((member) => member.id).sort((a, b) => a - b);
 }
 
 /** "server 2", "servers 1 and 3". */
-export function named(members: readonly ServerProcess[]): string {
+export function named(members: readonly Machine[]): string {
   const [first, ...rest] = ids(members);
   if (rest.length === 0) return `server ${first}`;
   return `servers ${[first, ...rest.slice(0, -1)].join(", ")} and ${rest[rest.length - 1]}`;

@@ -1,9 +1,8 @@
 /** Changes that an operator makes on purpose while the ensemble serves: another leader, other members. */
 
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
-import { SUPER_DIGEST, SUPER_HEADERS } from "../cluster/super-user.ts";
-import { sleep } from "../cluster/until.ts";
+import { SUPER_DIGEST } from "../cluster/super-user.ts";
+import type { Machine } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -21,16 +20,12 @@ const transferLeadership: Nemesis = {
     return servers < 2 ? "there is no other server" : null;
   },
   strike: async (context, holdMs) => {
-    const untilMs = performance.now() + holdMs;
     let done = 0;
-    let refusal: string | null = null;
-    while (!context.over && performance.now() < untilMs) {
+    let refusal = null as string | null;
+    await context.repeat(holdMs, async () => {
       const leader = await context.leader();
       const successor = await context.follower();
-      const url = `http://127.0.0.1:${leader.ports.admin}/commands/lead?server=${successor.id}`;
-      refusal = await fetch(url, { method: "POST", headers: SUPER_HEADERS })
-        .then(async (answer) => ((await answer.json()) as { error: string | null }).error)
-        .catch((error: Error) => error.message);
+      refusal = await context.cluster.transfer(leader, successor);
       if (refusal === null) {
         done++;
         // Requests are not lost, so this is no fault that clients may notice.
@@ -39,7 +34,7 @@ const transferLeadership: Nemesis = {
       }
       // A successor that was too slow may be caught up a moment later.
       await context.hold(refusal === null ? context.random.int(200, 1500) : RETRY_MS / 2);
-    }
+    });
     if (done === 0 && refusal !== null) throw new Error(refusal);
   },
 };
@@ -48,12 +43,11 @@ const reconfig: Nemesis = {
   name: "reconfig",
   about: "a server is removed by reconfig while the ensemble serves, restarted, and added again; not with partitions",
   kind: "process",
-  exclusive: true,
   settings: { reconfigEnabled: "true", skipACL: "yes" },
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
   strike: async (context, holdMs) => {
-    const member = context.random.chance(0.5) ? await context.leader() : await context.follower();
-    const { id, ports } = member;
+    const member = await context.victim();
+    const { id } = member;
     await context.fault([id], `server ${id} removed by reconfig, and added again`, {
       inject: () => reconfigured(context, member, { leaving: [String(id)] }),
       during: async () => {
@@ -65,34 +59,34 @@ const reconfig: Nemesis = {
       },
       heal: async () => {
         startAll([member]);
-        const address = `127.0.0.1:${ports.quorum}:${ports.election}:participant;127.0.0.1:${ports.client}`;
-        await reconfigured(context, member, { joining: [`server.${id}=${address}`] });
+        await reconfigured(context, member, { joining: [context.cluster.memberLine(member)] });
       },
     });
   },
 };
 
 /** Repeats the request to the other servers until they accept it, for example because the new member is caught up. */
-async function reconfigured(
-  { cluster }: NemesisContext,
-  changed: ServerProcess,
-  change: ReconfigOptions,
-): Promise<void> {
-  const others = cluster.servers.filter((member) => member !== changed);
-  const zk = connect(others.map(({ ports }) => `127.0.0.1:${ports.client}`).join(","));
-  const untilMs = performance.now() + CHANGED_WITHIN_MS;
+async function reconfigured({ cluster }: NemesisContext, changed: Machine, change: ReconfigOptions): Promise<void> {
+  const { time, network } = cluster;
+  const routes = await network.openClientLinks();
+  const addresses = routes.links.flatMap(({ to, address }) => (to === changed.id ? [] : [address])).join(",");
+  const open = () => connect(addresses, { world: cluster.clientWorld(addresses) });
+  const untilMs = time.nowMs() + CHANGED_WITHIN_MS;
+  let zk = open();
   try {
     for (;;) {
       try {
         await zk.reconfig(change);
         return;
       } catch (error) {
-        if (!(error instanceof ZooKeeperError) || performance.now() > untilMs) throw error;
-        await sleep(RETRY_MS);
+        if (!(error instanceof ZooKeeperError) || time.nowMs() > untilMs) throw error;
+        if (zk.state === "expired") zk = open();
+        await time.sleep(RETRY_MS);
       }
     }
   } finally {
     await zk.close();
+    await routes.close();
   }
 }
 

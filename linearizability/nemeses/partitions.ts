@@ -1,21 +1,20 @@
 /** Network partitions, which either hold back bytes until they heal, or reset connections and refuse new ones. */
 
-import { PEER_PORTS, type PeerPort } from "../cluster/network/network.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
+import { type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Directions in which all traffic is blocked. */
-type Broken = readonly (readonly [from: ServerProcess, to: ServerProcess])[];
+type Broken = readonly (readonly [from: Machine, to: Machine])[];
 
 type Style = "silent" | "reset";
 
 interface Plan {
-  readonly targets: readonly ServerProcess[];
+  readonly targets: readonly Machine[];
   readonly detail: string;
   readonly broken: Broken;
   readonly ports?: readonly PeerPort[];
   /** Servers that clients cannot reach either. */
-  readonly unreachable?: readonly ServerProcess[];
+  readonly unreachable?: readonly Machine[];
 }
 
 async function partition(context: NemesisContext, plan: Plan, holdMs: number): Promise<void> {
@@ -26,8 +25,11 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
   const lift: (() => void)[] = [];
   await context.fault(ids(targets), `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`, {
     inject: () => {
-      for (const [from, to] of broken)
-        for (const wire of network.wires(from.id, to.id, ports)) lift.push(wire.disturb(fault));
+      const isBroken = (a: number, b: number) => broken.some(([from, to]) => from.id === a && to.id === b);
+      for (const { from, to, forth, back } of network.peerLinks.filter(({ kind }) => ports.some((it) => it === kind))) {
+        if (isBroken(from, to)) lift.push(forth.disturb(fault));
+        if (isBroken(to, from)) lift.push(back.disturb(fault));
+      }
       for (const link of network.clientLinks.filter(({ to }) => unreachable.some(({ id }) => id === to)))
         lift.push(link.forth.disturb(fault), link.back.disturb(fault));
       if (style === "reset") resetRefused(context);
@@ -45,11 +47,11 @@ function resetRefused(context: NemesisContext): void {
     if (link.forth.refuse || link.back.refuse) link.reset();
 }
 
-function bothWays(some: readonly ServerProcess[], others: readonly ServerProcess[]): Broken {
+function bothWays(some: readonly Machine[], others: readonly Machine[]): Broken {
   return some.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
 }
 
-function without(context: NemesisContext, members: readonly ServerProcess[]): ServerProcess[] {
+function without(context: NemesisContext, members: readonly Machine[]): Machine[] {
   return context.cluster.servers.filter((member) => !members.includes(member));
 }
 
@@ -57,6 +59,7 @@ const halves: Nemesis = {
   name: "partition-halves",
   about: "a minority and a majority cannot reach each other",
   kind: "network",
+  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers have no minority" : null),
   strike: (context, holdMs) => {
     const minority = context.minority();
     const broken = bothWays(minority, without(context, minority));
@@ -87,12 +90,39 @@ const isolatedLeader: Nemesis = {
   },
 };
 
+const isolatedOne: Nemesis = {
+  name: "partition-one",
+  about: "a follower and the other servers cannot reach each other; clients still reach it",
+  kind: "network",
+  aimable: true,
+  strike: async (context, holdMs) => {
+    const one = await context.follower();
+    const broken = bothWays([one], without(context, [one]));
+    await partition(context, { targets: [one], detail: `server ${one.id} isolated`, broken }, holdMs);
+  },
+};
+
+const random: Nemesis = {
+  name: "partition-random",
+  about: "each direction between two servers works or not, by chance",
+  kind: "network",
+  strike: async (context, holdMs) => {
+    const { servers } = context.cluster;
+    const share = context.random.next() * 0.6;
+    const broken = servers.flatMap((from) =>
+      servers.filter((to) => to !== from && context.random.chance(share)).map((to) => [from, to] as const),
+    );
+    const detail = `no traffic ${broken.map(([from, to]) => `${from.id}→${to.id}`).join(" ")}`;
+    if (broken.length > 0) await partition(context, { targets: servers, detail, broken }, holdMs);
+  },
+};
+
 const bridge: Nemesis = {
   name: "partition-bridge",
   about: "two halves that only one server in the middle can reach",
   kind: "network",
   strike: (context, holdMs) => {
-    const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [ServerProcess, ...ServerProcess[]];
+    const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [Machine, ...Machine[]];
     const half = Math.ceil(rest.length / 2);
     const broken = bothWays(rest.slice(0, half), rest.slice(half));
     return partition(
@@ -121,8 +151,9 @@ const oneWay: Nemesis = {
   name: "partition-one-way",
   about: "one server can only receive, or only send",
   kind: "network",
+  aimable: true,
   strike: async (context, holdMs) => {
-    const one = context.random.chance(0.6) ? await context.leader() : await context.follower();
+    const one = await context.victim(0.6);
     const others = without(context, [one]);
     const mute = context.random.chance(0.5);
     const broken = others.map((other) => (mute ? ([one, other] as const) : ([other, one] as const)));
@@ -138,6 +169,7 @@ const clientsOnly: Nemesis = {
   strike: async (context, holdMs) => {
     const leader = await context.leader();
     const unreachable = context.random.chance(0.5) ? [leader] : context.minority();
+    if (unreachable.length === 0) return;
     const detail = `clients do not reach ${named(unreachable)}`;
     await partition(context, { targets: unreachable, detail, broken: [], unreachable }, holdMs);
   },
@@ -171,6 +203,8 @@ const electionPorts: Nemesis = {
 export const PARTITION_NEMESES: readonly Nemesis[] = [
   halves,
   isolatedLeader,
+  isolatedOne,
+  random,
   bridge,
   ring,
   oneWay,

@@ -1,18 +1,9 @@
 /** Faults of processes: killed, paused, or restarted one after the other. */
-import type { ServerProcess } from "../cluster/server-process.ts";
-import { SESSION_MS } from "../workloads/workload-context.ts";
+import type { Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
-/** Longer than any session timeout. */
-const PAST_SESSIONS_MS = SESSION_MS * 1.5;
-
 /** Sends SIGKILL; the servers are restarted after `holdMs`. */
-async function kill(
-  context: NemesisContext,
-  members: readonly ServerProcess[],
-  what: string,
-  holdMs: number,
-): Promise<void> {
+async function kill(context: NemesisContext, members: readonly Machine[], what: string, holdMs: number): Promise<void> {
   await context.fault(ids(members), `${named(members)} killed (${what})`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
@@ -23,7 +14,7 @@ async function kill(
   });
 }
 
-export function startAll(members: readonly ServerProcess[]): void {
+export function startAll(members: readonly Machine[]): void {
   for (const member of members) {
     member.heldDown = false;
     if (!member.running) member.start();
@@ -32,16 +23,17 @@ export function startAll(members: readonly ServerProcess[]): void {
 
 async function pause(
   context: NemesisContext,
-  members: readonly ServerProcess[],
+  members: readonly Machine[],
   what: string,
   holdMs: number,
 ): Promise<void> {
   const alive = members.filter((member) => member.running);
+  if (alive.length === 0) return;
   await context.fault(ids(alive), `${named(alive)} paused (${what})`, {
     inject: () => {
       for (const member of alive) member.pause();
     },
-    during: () => context.hold(Math.max(holdMs, PAST_SESSIONS_MS)),
+    during: () => context.hold(holdMs),
     heal: () => {
       for (const member of alive) member.resume();
     },
@@ -52,6 +44,7 @@ const killOne: Nemesis = {
   name: "kill-one",
   about: "kill -9 of a follower",
   kind: "process",
+  aimable: true,
   strike: async (context, holdMs) => kill(context, [await context.follower()], "a follower", holdMs),
 };
 
@@ -70,7 +63,7 @@ const killQuorum: Nemesis = {
   changesLeader: true,
   strike: async (context, holdMs) => {
     const leader = await context.leader();
-    const others = context.random.shuffled(context.cluster.servers.filter((member) => member !== leader));
+    const others = context.random.shuffled(context.cluster.voters.filter((member) => member !== leader));
     await kill(context, [leader, ...others.slice(0, context.cluster.quorum - 1)], "a quorum", holdMs / 2);
   },
 };
@@ -90,7 +83,7 @@ const killLoop: Nemesis = {
   changesLeader: true,
   strike: async (context, holdMs) => {
     for (let round = context.random.int(3, 5); round > 0 && !context.over; round--) {
-      const target = context.random.chance(0.7) ? await context.leader() : await context.follower();
+      const target = await context.victim(0.7);
       await kill(context, [target], "during recovery", context.random.int(100, 900));
       // The next kill hits the server during its recovery, election or synchronization.
       await context.hold(context.random.int(150, Math.max(400, holdMs / 5)));
@@ -100,7 +93,7 @@ const killLoop: Nemesis = {
 
 const pauseLeader: Nemesis = {
   name: "pause-leader",
-  about: "the leader is paused for longer than the session timeout, then continues as if it still led",
+  about: "the leader is paused, then continues as if it still led",
   kind: "process",
   changesLeader: true,
   strike: async (context, holdMs) => pause(context, [await context.leader()], "the leader", holdMs),
@@ -108,16 +101,49 @@ const pauseLeader: Nemesis = {
 
 const pauseOne: Nemesis = {
   name: "pause-one",
-  about: "a follower is paused for longer than the session timeout",
+  about: "a follower is paused",
   kind: "process",
+  aimable: true,
   strike: async (context, holdMs) => pause(context, [await context.follower()], "a follower", holdMs),
 };
 
 const pauseAll: Nemesis = {
   name: "pause-all",
-  about: "all servers are paused for longer than the session timeout",
+  about: "all servers are paused",
   kind: "process",
   strike: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
+};
+
+async function terminate(context: NemesisContext, member: Machine, what: string, holdMs: number): Promise<void> {
+  await context.fault([member.id], `${named([member])} ${what}`, {
+    inject: () => {
+      member.heldDown = true;
+      return member.stop();
+    },
+    during: () => context.hold(holdMs),
+    heal: () => startAll([member]),
+  });
+}
+
+const stopOne: Nemesis = {
+  name: "stop-one",
+  about: "SIGTERM to one server",
+  kind: "process",
+  aimable: true,
+  strike: async (context, holdMs) => terminate(context, await context.victim(), "stopped", holdMs),
+};
+
+const clockDrift: Nemesis = {
+  name: "clock-drift",
+  about: "the clock of one server runs up to 2 % fast or slow from now on",
+  kind: "process",
+  needs: "clocks",
+  strike: async (context) => {
+    const member = await context.victim();
+    const rate = 1 + context.random.int(-20, 20) / 1000;
+    context.cluster.drift(member, rate);
+    context.point([member.id], `the clock of server ${member.id} runs at ${rate} times the true rate`);
+  },
 };
 
 const rollingRestart: Nemesis = {
@@ -130,14 +156,7 @@ const rollingRestart: Nemesis = {
     const order = [...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)), leader];
     for (const member of order) {
       if (context.over) return;
-      await context.fault([member.id], `${named([member])} restarted in order`, {
-        inject: () => {
-          member.heldDown = true;
-          return member.stop();
-        },
-        during: () => context.hold(context.random.int(100, 600)),
-        heal: () => startAll([member]),
-      });
+      await terminate(context, member, "restarted in order", context.random.int(100, 600));
       await context.cluster.serves(20_000).catch(() => {});
     }
   },
@@ -152,5 +171,7 @@ export const PROCESS_NEMESES: readonly Nemesis[] = [
   pauseOne,
   pauseLeader,
   pauseAll,
+  stopOne,
   rollingRestart,
+  clockDrift,
 ];

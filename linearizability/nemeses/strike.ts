@@ -21,7 +21,7 @@ export async function attemptStrike(strike: Strike, nemesis: Nemesis, holdMs: nu
 }
 
 /** Lets either several faults run at the same time, or a single one alone. */
-class FaultAdmission {
+export class FaultAdmission {
   #inside = 0;
   #alone = false;
   readonly #waiting: (() => void)[] = [];

@@ -137,12 +137,13 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
 ];
 
 function createArgs(path: string, data: Data, options: CreateOptions): CreateArgs {
-  const { acl } = options;
-  return { path, data: text(data), mode: createMode(options), ...(acl === undefined ? {} : { acl }) };
+  const { acl, ttlMs } = options;
+  return { path, data: text(data), mode: createMode(options), ...(acl && { acl }), ...(ttlMs && { ttlMs }) };
 }
 
-function createMode({ ephemeral = false, sequential = false, container = false }: CreateOptions): CreateMode {
+function createMode({ ephemeral = false, sequential = false, container = false, ttlMs }: CreateOptions): CreateMode {
   if (container) return "container";
+  if (ttlMs) return sequential ? "persistentSequentialWithTTL" : "persistentWithTTL";
   if (ephemeral) return sequential ? "ephemeralSequential" : "ephemeral";
   return sequential ? "persistentSequential" : "persistent";
 }

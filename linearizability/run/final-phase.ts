@@ -1,8 +1,6 @@
 /** After the faults: reads all nodes from every server after a sync, and checks that all servers have the same tree. */
 
-import type { Cluster } from "../cluster/cluster.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
-import { until } from "../cluster/until.ts";
+import type { Machine, Testbed } from "../cluster/testbed.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
 import type { Recorder } from "./recorder.ts";
@@ -15,11 +13,13 @@ const CAUGHT_UP_WITHIN_MS = 20_000;
 
 /** @returns problems as sentences */
 export async function finalPhase(
-  cluster: Cluster,
+  cluster: Testbed,
   workloadContext: WorkloadContext,
   recorder: Recorder,
+  leaderServes: boolean,
 ): Promise<string[]> {
-  const clients = await Promise.all(cluster.servers.map((member) => onlyOn(cluster, workloadContext, member)));
+  const serving = cluster.servers.filter((member) => leaderServes || cluster.role(member) !== "leading");
+  const clients = await Promise.all(serving.map((member) => onlyOn(cluster, workloadContext, member)));
   const [first] = clients as [RecordedClient, ...RecordedClient[]];
   await attempt(() => first.zk.create("/final"));
   await Promise.all(Array.from({ length: FILLER }, (_, i) => attempt(() => first.zk.setData("/final", String(i)))));
@@ -29,16 +29,12 @@ export async function finalPhase(
   return [...findings, ...(await sameDigests(cluster, recorder))];
 }
 
-async function onlyOn(
-  cluster: Cluster,
-  workloadContext: WorkloadContext,
-  member: ServerProcess,
-): Promise<RecordedClient> {
+async function onlyOn(cluster: Testbed, workloadContext: WorkloadContext, member: Machine): Promise<RecordedClient> {
   const link = cluster.network.clientLinks.find(({ to }) => to === member.id);
   if (link === undefined) throw new Error(`No link to server ${member.id}`);
   const client = workloadContext.open(workloadContext.random(`final ${member.id}`), {
     timeoutMs: 10_000,
-    addresses: `127.0.0.1:${link.port}`,
+    addresses: link.address,
   });
   await client.zk.connected();
   return client;
@@ -61,23 +57,19 @@ async function readAll(client: RecordedClient): Promise<void> {
   }
 }
 
-async function sameZxid(cluster: Cluster): Promise<string[]> {
+async function sameZxid(cluster: Testbed): Promise<string[]> {
   const zxids = async () => Promise.all(cluster.servers.map((member) => cluster.lastZxid(member)));
-  try {
-    await until("all servers at one zxid", async () => new Set(await zxids()).size === 1, {
-      timeoutMs: CAUGHT_UP_WITHIN_MS,
-      nowMs: cluster.time.nowMs,
-    });
-    return [];
-  } catch {
-    const said = (await zxids()).map(
-      (zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`,
-    );
+  const untilMs = cluster.patienceMs() + CAUGHT_UP_WITHIN_MS;
+  for (let last = await zxids(); new Set(last).size > 1; last = await zxids()) {
+    await cluster.time.sleep(50);
+    if (cluster.patienceMs() <= untilMs) continue;
+    const said = last.map((zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`);
     return [`The servers do not come to one zxid: ${said.join(", ")}.`];
   }
+  return [];
 }
 
-async function sameDigests(cluster: Cluster, recorder: Recorder): Promise<string[]> {
+async function sameDigests(cluster: Testbed, recorder: Recorder): Promise<string[]> {
   const findings: string[] = [];
   const known = new Map<number, { readonly digest: string; readonly server: number }>();
   for (const member of cluster.servers) {

@@ -16,9 +16,9 @@ import {
   type ZooKeeper,
   ZooKeeperError,
 } from "../../src/client/index.ts";
-import { systemWorld } from "../../src/client/system/system-world.ts";
 import type { Reporter } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
+import type { Testbed } from "../cluster/testbed.ts";
 import type { Arguments, Connection, Line, Operation, Result, WatchEvent, Where } from "../history/format.ts";
 import { CLIENT_OPERATIONS } from "./client-operations.ts";
 import type { Recorder } from "./recorder.ts";
@@ -29,8 +29,8 @@ export interface RecordedClientOptions {
   readonly addresses: string;
   readonly timeoutMs: number;
   readonly random: Random;
-  /** Id of the server with this address. */
-  readonly serverOf: (address: string) => number;
+  readonly readOnly: boolean;
+  readonly cluster: Pick<Testbed, "network" | "clientWorld">;
 }
 
 /** The call in progress: the observer is notified of its request before the call returns. */
@@ -92,9 +92,9 @@ export class RecordedClient {
   #broken: string | null = null;
 
   constructor(options: RecordedClientOptions) {
-    const { recorder, addresses, timeoutMs, random } = options;
+    const { recorder, addresses, timeoutMs, random, readOnly, cluster } = options;
     this.#recorder = recorder;
-    this.#serverOf = options.serverOf;
+    this.#serverOf = (address) => cluster.network.serverOf(address);
     this.proc = recorder.nextProc();
     const observer: ClientObserver = {
       requested: (request) => this.#requested(request),
@@ -102,19 +102,19 @@ export class RecordedClient {
       notified: (event, zxid, connection) => this.#notified(event, zxid, connection),
       stateChanged: (state, connection) => this.#stateChanged(state, connection),
     };
-    const environment = { ...systemWorld.environment, random: () => random.next() };
-    const world = { ...systemWorld, environment };
+    const given = cluster.clientWorld(addresses);
+    const world = { ...given, environment: { ...given.environment, random: random.next } };
     const report: Reporter = ({ level, message, data }) => {
       if (level === "error") this.#broken = String(data?.["reason"] ?? message);
     };
-    this.zk = connect(addresses, { timeoutMs, world, observer, report, backoff: BACKOFF });
+    this.zk = connect(addresses, { timeoutMs, readOnly, world, observer, report, backoff: BACKOFF });
     for (const wrap of CLIENT_OPERATIONS) wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
   }
 
   /** Whether the session is neither expired nor closed. */
   get alive(): boolean {
     const { state } = this.zk;
-    return state === "connecting" || state === "connected" || state === "disconnected";
+    return state === "connecting" || state === "connected" || state === "readOnly" || state === "disconnected";
   }
 
   /**

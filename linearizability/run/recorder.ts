@@ -1,8 +1,8 @@
 /**
- * Writes the history of a run (history/format.ts). Lines are written in the order in which events were observed. A
+ * Collects the history of a run (history/format.ts). Lines are in the order in which events were observed. A
  * completion whose result is not available yet reserves its position.
  */
-import { createWriteStream, type WriteStream } from "node:fs";
+import type { Time } from "../cluster/testbed.ts";
 import {
   type Fault,
   HISTORY_FORMAT,
@@ -15,10 +15,8 @@ import { Tally } from "./tally.ts";
 
 /** A position in the history that is filled later in the same turn of the event loop. */
 interface Slot {
-  text: string | null;
+  line: Line | null;
 }
-
-const FLUSH_MS = 100;
 
 /** Counts of what was written so far, for the progress line and the floors. */
 export interface Counts {
@@ -33,29 +31,23 @@ export interface Counts {
 export class Recorder {
   readonly tally = new Tally();
   readonly counts: Counts = { invoked: 0, ok: 0, fail: 0, info: 0, events: 0, expired: 0 };
-  readonly #file: WriteStream;
+  readonly #time: Time;
   readonly #startedMs: number;
-  readonly #timer: NodeJS.Timeout;
   #slots: Slot[] = [];
   #lines = 0;
   #nextId = 1;
   #nextProc = 1;
   #nextFault = 1;
-  #failure: Error | null = null;
 
-  constructor(file: string) {
-    this.#file = createWriteStream(file, { flags: "wx" });
-    this.#file.on("error", (error) => {
-      this.#failure = error;
-    });
-    this.#startedMs = performance.now();
-    this.#timer = setInterval(() => this.#flush(), FLUSH_MS);
-    this.write({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: Date.now() });
+  constructor(time: Time) {
+    this.#time = time;
+    this.#startedMs = time.nowMs();
+    this.write({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: time.wallMs() });
   }
 
   /** Time in µs since the start; all lines use this clock. */
   now(): number {
-    return Math.floor((performance.now() - this.#startedMs) * 1000);
+    return Math.floor((this.#time.nowMs() - this.#startedMs) * 1000);
   }
 
   nextId(): number {
@@ -72,15 +64,15 @@ export class Recorder {
   }
 
   write(line: Line): void {
-    this.#slots.push({ text: this.#text(line) });
+    this.#slots.push({ line: this.#counted(line) });
   }
 
   /** @returns a function that fills the reserved position */
   reserve(): (line: Line) => void {
-    const slot: Slot = { text: null };
+    const slot: Slot = { line: null };
     this.#slots.push(slot);
     return (line) => {
-      slot.text = this.#text(line);
+      slot.line = this.#counted(line);
     };
   }
 
@@ -97,20 +89,17 @@ export class Recorder {
   }
 
   /** Writes the last line; nothing may follow. */
-  async end(): Promise<void> {
+  end(): void {
     this.write({ kind: "end", t: this.now(), lines: this.#lines + 1 });
-    await this.close();
   }
 
-  /** Ends without the last line, which marks the history as truncated. */
-  async close(): Promise<void> {
-    clearInterval(this.#timer);
-    this.#flush();
-    await new Promise<void>((resolve) => this.#file.end(() => resolve()));
-    if (this.#failure !== null) throw this.#failure;
+  /** Removes and returns the lines before the first position that is still reserved. */
+  take(): Line[] {
+    const open = this.#slots.findIndex(({ line }) => line === null);
+    return this.#slots.splice(0, open < 0 ? this.#slots.length : open).map(({ line }) => line!);
   }
 
-  #text(line: Line): string {
+  #counted(line: Line): Line {
     switch (line.kind) {
       case "invoke":
         this.counts.invoked++;
@@ -128,15 +117,6 @@ export class Recorder {
     }
     this.#lines++;
     this.tally.line(line);
-    return JSON.stringify(line);
-  }
-
-  #flush(): void {
-    if (this.#failure !== null) throw this.#failure;
-    const slots = this.#slots;
-    const open = slots.findIndex((slot) => slot.text === null);
-    const ready = open < 0 ? slots : slots.slice(0, open);
-    this.#slots = open < 0 ? [] : slots.slice(open);
-    if (ready.length > 0) this.#file.write(`${ready.map((slot) => slot.text).join("\n")}\n`);
+    return line;
   }
 }

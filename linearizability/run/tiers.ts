@@ -74,7 +74,7 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
         STANDARD_NEMESES.map((nemesis, n) => plan(g * STANDARD_NEMESES.length + n, 5, 50, group, [nemesis])),
       );
     case "nightly": {
-      const names = [...NEMESES.map(({ name }) => name), EVERYTHING];
+      const names = [...NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name), EVERYTHING];
       return names.flatMap((nemesis, n) =>
         GROUPS.map((group, g) => plan(n * GROUPS.length + g, n % 3 === 0 ? 3 : 5, 60, group, [nemesis])),
       );

@@ -21,8 +21,8 @@ export const election: Workload = {
         const signal = AbortSignal.any([over.signal, context.signal]);
         try {
           const leadership = await lead(client.zk, ROOT, String(client.proc), { signal });
-          const untilMs = performance.now() + random.int(300, 1500);
-          while (context.running && !leadership.lost.aborted && performance.now() < untilMs) {
+          const untilMs = context.time.nowMs() + random.int(300, 1500);
+          while (context.running && !leadership.lost.aborted && context.time.nowMs() < untilMs) {
             await attempt(() => client.zk.setData("/leader", `${client.proc} ${leadership.fence}`));
             await context.sleep(random.int(20, 80));
           }

@@ -1,10 +1,13 @@
 /** All workloads by name. */
+
 import { bank } from "./bank.ts";
+import { containers } from "./containers.ts";
 import { election } from "./election.ts";
 import { limits } from "./limits.ts";
 import { lock } from "./lock.ts";
 import { pipeline } from "./pipeline.ts";
 import { queue } from "./queue.ts";
+import { readOnly } from "./read-only.ts";
 import { register } from "./register.ts";
 import { sessions } from "./sessions.ts";
 import { set } from "./set.ts";
@@ -22,4 +25,6 @@ export const WORKLOADS: readonly Workload[] = [
   pipeline,
   sessions,
   limits,
+  containers,
+  readOnly,
 ];

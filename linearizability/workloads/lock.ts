@@ -5,6 +5,8 @@ import { attempt, prepare, several, type Workload, type WorkloadContext } from "
 
 const LOCKS = 2;
 const ACTORS_PER_LOCK = 4;
+/** Share of the holders that keep the lock for longer than a session timeout, and only read. */
+const LONG_HOLDS = 0.02;
 
 export const lock: Workload = {
   name: "lock",
@@ -25,6 +27,12 @@ export const lock: Workload = {
           if (lease === null) return;
           for (let writes = random.int(1, 4); writes > 0 && !lease.lost.aborted && context.running; writes--) {
             await attempt(() => client.zk.setData(guarded, `${client.proc} ${lease.fence}`));
+            await attempt(() => client.zk.getData(guarded));
+            await context.sleep(random.int(5, 40));
+          }
+          // A server without a leader could go on answering reads, and so let the holder believe in its lock.
+          const untilMs = context.time.nowMs() + (random.chance(LONG_HOLDS) ? 2 * context.sessionMs : 0);
+          while (context.time.nowMs() < untilMs && !lease.lost.aborted && context.running) {
             await attempt(() => client.zk.getData(guarded));
             await context.sleep(random.int(5, 40));
           }

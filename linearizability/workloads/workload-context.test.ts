@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { REAL_TIME, type Testbed } from "../cluster/testbed.ts";
 import type { Recorder } from "../run/recorder.ts";
 import { Tally } from "../run/tally.ts";
 import { WorkloadContext } from "./workload-context.ts";
@@ -11,7 +12,7 @@ async function crowdOf(count: number, { answered, perSecond }: { answered: numbe
     const t = (i / answered) * 1e6;
     tally.line({ kind: "ok", t, id: i, xid: i, zxid: i, proc: 1, session: "0x1", conn: 1, server: 1, res: {} });
   }
-  const nobody = { addresses: "", serverOf: () => 1, openLinks: () => Promise.reject(new Error("no links")) };
+  const nobody = { addresses: "", sessionMs: 3000, cluster: { time: REAL_TIME } as Testbed };
   const recorder = { tally } as Recorder;
   const context = new WorkloadContext({ recorder, seed: 1, load: 1, perSecond, leastPerSecond: 400, ...nobody });
   let actors = 0;

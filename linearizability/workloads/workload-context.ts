@@ -1,8 +1,8 @@
 /** The context of a workload: recorded clients, random numbers, and the end of the load. */
 import { setMaxListeners } from "node:events";
-import { setTimeout as wait } from "node:timers/promises";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
+import type { ClientRoutes, Testbed, Time } from "../cluster/testbed.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
 import { RecordedClient } from "../run/recorded-client.ts";
 import type { Recorder } from "../run/recorder.ts";
@@ -12,9 +12,9 @@ export interface WorkloadContextOptions {
   readonly seed: number;
   /** Connect string of the links that all clients share. */
   readonly addresses: string;
-  readonly serverOf: (address: string) => number;
-  /** Opens links for a single client. */
-  readonly openLinks: () => Promise<PrivateLinks>;
+  readonly cluster: Pick<Testbed, "time" | "network" | "clientWorld">;
+  /** Session timeout of clients that do not choose their own. */
+  readonly sessionMs: number;
   /** Factor for the rate of every workload. */
   readonly load: number;
   /** Rate of all workloads together if `load` is 1 and answers arrive without delay. */
@@ -35,13 +35,13 @@ export interface PrivateLinks {
   close(): Promise<void>;
 }
 
-/** Session timeout of clients in ms. A pause of a server that should outlast sessions must be longer. */
-export const SESSION_MS = 3000;
 /** Interval in ms at which a group of clients may grow. */
 const JOIN_EVERY_MS = 1000;
 
 export class WorkloadContext {
   readonly load: number;
+  readonly sessionMs: number;
+  readonly time: Time;
   readonly #options: WorkloadContextOptions;
   readonly #stop = new AbortController();
   readonly #clients = new Set<RecordedClient>();
@@ -49,6 +49,8 @@ export class WorkloadContext {
   constructor(options: WorkloadContextOptions) {
     this.#options = options;
     this.load = options.load;
+    this.sessionMs = options.sessionMs;
+    this.time = options.cluster.time;
     // Every waiting actor adds a listener.
     setMaxListeners(0, this.#stop.signal);
   }
@@ -71,15 +73,18 @@ export class WorkloadContext {
     return Random.of(this.#options.seed, name);
   }
 
-  open(random: Random, { timeoutMs = SESSION_MS, addresses = this.#options.addresses } = {}): RecordedClient {
-    const { recorder, serverOf } = this.#options;
-    const client = new RecordedClient({ recorder, addresses, timeoutMs, random, serverOf });
+  open(
+    random: Random,
+    { timeoutMs = this.sessionMs, addresses = this.#options.addresses, readOnly = false } = {},
+  ): RecordedClient {
+    const { recorder, cluster } = this.#options;
+    const client = new RecordedClient({ recorder, cluster, addresses, timeoutMs, readOnly, random });
     this.#clients.add(client);
     return client;
   }
 
-  openLinks(): Promise<PrivateLinks> {
-    return this.#options.openLinks();
+  async openLinks(): Promise<PrivateLinks> {
+    return privateLinks(await this.#options.cluster.network.openClientLinks(), this.time);
   }
 
   async close(client: RecordedClient): Promise<void> {
@@ -125,8 +130,8 @@ export class WorkloadContext {
   }
 
   /** Waits; ends early when the load ends. */
-  async sleep(ms: number): Promise<void> {
-    await wait(ms, undefined, { signal: this.#stop.signal }).catch(() => {});
+  sleep(ms: number): Promise<void> {
+    return this.time.sleep(ms, this.#stop.signal);
   }
 
   /**
@@ -146,14 +151,35 @@ export class WorkloadContext {
   /** Calls `act` sequentially with an average rate of `perSecond`; time lost by a slow call is not made up for. */
   async paced(perSecond: number, random: Random, client: RecordedClient, act: () => Promise<void>): Promise<void> {
     const everyMs = 1000 / (perSecond * this.load);
-    let nextMs = performance.now() + random.next() * everyMs;
+    let nextMs = this.time.nowMs() + random.next() * everyMs;
     while (this.running && client.alive) {
-      const lateMs = performance.now() - nextMs;
+      const lateMs = this.time.nowMs() - nextMs;
       if (lateMs < 0) await this.sleep(-lateMs);
-      nextMs = Math.max(nextMs, performance.now() - everyMs) + everyMs * (0.5 + random.next());
+      nextMs = Math.max(nextMs, this.time.nowMs() - everyMs) + everyMs * (0.5 + random.next());
       await attempt(act);
     }
   }
+}
+
+function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
+  const { links } = group;
+  const liftAll = (lifts: readonly (() => void)[]) => (): void => {
+    for (const lift of lifts) lift();
+  };
+  return {
+    addresses: group.addresses,
+    move: (forMs) => {
+      // Only the link in use is blocked, so that the client reconnects through the others.
+      const used = links.filter((link) => link.connections > 0);
+      const lift = liftAll(used.map((link) => link.forth.disturb({ refuse: true })));
+      for (const link of used) link.reset();
+      void time.sleep(forMs).then(lift);
+    },
+    cutOff: () =>
+      liftAll(links.flatMap((link) => [link.forth.disturb({ hold: true }), link.back.disturb({ hold: true })])),
+    trickle: (bytesPerSecond) => liftAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
+    close: () => group.close(),
+  };
 }
 
 /** Ignores errors, since the history contains them. Returns null for every error of a server. */

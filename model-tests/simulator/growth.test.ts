@@ -1,6 +1,5 @@
 /** An ensemble that grows and shrinks by restarts with another configuration, while clients write. */
 import { expect, test } from "vitest";
-import { chaos } from "./chaos.ts";
 import { World } from "./world.ts";
 
 const NEW = [1, 2, 3, 4, 5];
@@ -125,13 +124,3 @@ test("a former member of three does not start as a standalone server, because it
   s1.start();
   expect(await world.until(() => s1.server?.view.mode() === "standalone", 10_000)).toBe(true);
 });
-
-test.each([1, 2])(
-  "seed %i: the ensemble grows and shrinks by restarts in any order, with other faults",
-  { timeout: 60_000 },
-  async (seed) => {
-    const result = await chaos({ seed, faultMs: 15_000, resized: true });
-    const replay = `replay: npm run simulate -- --seed ${seed} --fault-ms 15000 --resized --verbose`;
-    expect(result.violations, [...result.events, replay].join("\n")).toEqual([]);
-  },
-);

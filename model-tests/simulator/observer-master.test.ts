@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
-import { chaos } from "./chaos.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 import { World, type WorldOptions } from "./world.ts";
 
@@ -276,15 +275,3 @@ test("an observer hears of a reconfig from its master, and becomes a voter by it
   expect(membership.quorum.voters).toEqual([1, 2, 3, 4]);
   expect(world.complaints()).toEqual([]);
 });
-
-test.each([1, 4])(
-  "faults of all kinds, with observers that learn from followers: seed %i",
-  { timeout: 120_000 },
-  async (seed) => {
-    const recorder = new TraceRecorder();
-    const options = { seed, faultMs: 6000, observers: true, pipelines: seed === 4 };
-    const result = await chaos({ ...options, traced: recorder.traced });
-    expect(result.violations, result.events.join("\n")).toEqual([]);
-    expect(checkTraces(recorder.sources()).violation).toBeNull();
-  },
-);

@@ -53,27 +53,6 @@ export async function writeInPipelines(options: PipelineOptions): Promise<void> 
   }
 }
 
-/** Runs two such clients until the work is over. A client whose session has ended is replaced. */
-export async function keepPipelines(
-  options: Omit<PipelineOptions, "zk" | "path" | "pauseMs"> & { opened(zk: ZooKeeper): void },
-): Promise<void> {
-  const { world, opened, working } = options;
-  const open = (): ZooKeeper => {
-    const zk = world.client({ timeoutMs: 4000 });
-    opened(zk);
-    return zk;
-  };
-  const first = open();
-  while (working() && (await first.exists(SHARED).catch(() => null)) === null)
-    await first.create(SHARED, "").catch(() => {});
-  const keep = async (number: number): Promise<void> => {
-    for (let life = 0; working(); life++)
-      await writeInPipelines({ ...options, zk: open(), pauseMs: 200, path: `/pipeline-${number}-${life}` });
-  };
-  void keep(1);
-  void keep(2);
-}
-
 class OwnNode {
   readonly #path: string;
   readonly #wrong: (violation: string) => void;

@@ -20,7 +20,6 @@ const command = commandLine(
 await runTool(command, async () => {
   const charts = await measure({
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
-    faultMs: 12_000,
     checks: [
       ["mc1/slice", 60_000],
       ["election/MC4 slice", 30_000],

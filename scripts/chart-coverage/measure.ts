@@ -6,7 +6,11 @@
  * - model: the model checker, within small bounds (the same counts as `npm run check:model -- NAME --coverage FILE`);
  * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did not occur in a run.
  */
+
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
+import { DAMAGE_NEMESES } from "../../linearizability/nemeses/damage.ts";
+import { scheduleOf } from "../../linearizability/simulation/schedule.ts";
+import { simulate } from "../../linearizability/simulation/simulate.ts";
 import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../model-tests/checker/model.ts";
@@ -19,7 +23,6 @@ import { ReplayCoverage } from "../../model-tests/conformance/traces/chart-repla
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
-import { chaos } from "../../model-tests/simulator/chaos.ts";
 import { checkNamed } from "../../model-tests/suite/checks.ts";
 import { charts } from "../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
@@ -28,7 +31,6 @@ import { COVERAGE_SOURCES, type CoverageSource } from "../diagrams/coverage.ts";
 export interface MeasureOptions {
   /** Seeds of simulated runs. */
   readonly seeds: readonly number[];
-  readonly faultMs: number;
   /** Checks of the model checker, each with the maximum number of states. */
   readonly checks: readonly (readonly [name: string, maxStates: number])[];
   /** Rounds of a hundred walks per chart. */
@@ -57,14 +59,18 @@ export async function measure(options: MeasureOptions): Promise<Record<string, R
   return measured;
 }
 
-async function ran({ seeds, faultMs, told }: MeasureOptions): Promise<Fired> {
+async function ran({ seeds, told }: MeasureOptions): Promise<Fired> {
   const replayed = new ReplayCoverage();
   const live = new LiveCoverage(charts.map(({ machine }) => machine));
   let lines = 0;
   for (const seed of seeds) {
     const recorder = new TraceRecorder();
-    const { violations } = await live.during(() => chaos({ seed, faultMs, traced: recorder.traced }));
-    if (violations.length > 0) throw new Error(`seed ${seed}: ${violations[0]}`);
+    const drawn = scheduleOf(seed);
+    // A trace cannot go on after its server's files were changed from outside.
+    const strikes = drawn.strikes.filter(({ nemesis }) => !DAMAGE_NEMESES.some(({ name }) => name === nemesis));
+    const schedule = { ...drawn, strikes, checksTraces: false };
+    const { failures } = await live.during(() => simulate(schedule, { traces: recorder }));
+    if (failures.length > 0) throw new Error(`seed ${seed}: ${failures[0]!.detail}`);
     const { violation, lines: more } = checkTraces(recorder.sources(), replayed);
     if (violation !== null) throw new Error(`seed ${seed}: ${formatViolation(violation)}`);
     lines += more;

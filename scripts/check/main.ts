@@ -4,8 +4,7 @@ import { commandLine, integer, runTool, UsageError } from "../../src/cli/command
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
-const SIMULATE = "node build/model-tests/simulator/main.js --from ${TEST_SEED:-1}";
-const WORLDS = ["resized", "limits", "unknown-peers", "pipelines", "leadership-transfers", "read-only", "observers"];
+const SIMULATE = "node build/linearizability/simulation/main.js --threads 1 --from ${TEST_SEED:-1}";
 const TEST = "npx vitest run --maxWorkers=1";
 
 /** Shell commands by name. The long ones come early, so that both workers finish at about the same time. */
@@ -17,7 +16,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   models: "node build/model-tests/suite/main.js",
   mutants: "node build/model-tests/suite/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",
-  simulator: [`${SIMULATE} --seeds 24`, ...WORLDS.map((world) => `${SIMULATE} --seeds 6 --${world}`)].join(" && "),
+  simulator: `${SIMULATE} --seeds 300`,
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
   oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
   kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,

@@ -121,7 +121,9 @@ function givenBy(
   const given = new Set(paths.map(parentOf).filter((parent) => !own.has(parent)));
   const created = new Set(ALWAYS_THERE);
   const prefixes: string[] = [];
+  let selfDeleting = null as string | null;
   const note = (path: string, mode: string, name: string | null): void => {
+    if (mode === "container" || mode.endsWith("WithTTL")) selfDeleting = path;
     if (name !== null || !isSequential(mode)) created.add(name ?? path);
     else prefixes.push(path);
   };
@@ -133,6 +135,7 @@ function givenBy(
       if (op === "create") note(args.path, args.mode, typeof result === "object" ? (result.path ?? null) : null);
     }
   }
+  if (selfDeleting !== null) return { given, blind: `the leader may delete ${selfDeleting} at any time` };
   const isCreated = (path: string): boolean => created.has(path) || prefixes.some((prefix) => path.startsWith(prefix));
   for (const i of ops) {
     const lacking = told.get(i)?.there.find((path) => own.has(path) && !isCreated(path));

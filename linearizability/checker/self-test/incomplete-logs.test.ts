@@ -141,7 +141,7 @@ describe("a tail that only an emptied server had", () => {
       size: 0,
       zxid: txns.at(-2)!.zxid,
       compression: "gzip",
-      path: "",
+      read: () => Buffer.alloc(0),
     } as const;
     expect(judged(lines, [{ ...back, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(["valid"]);
     expect(judged(lines, [back, log(1, txns), log(2, txns)])).toContain("Z2: logs part");
@@ -190,7 +190,7 @@ describe("txns at the end of an epoch that came with a snapshot", () => {
 
   test("are not missing if a snapshot replaced them", () => {
     const zxid = txns.at(-3)!.zxid;
-    const received = { name: "", size: 0, zxid, compression: "gzip", path: "" } as const;
+    const received = { name: "", size: 0, zxid, compression: "gzip", read: () => Buffer.alloc(0) } as const;
     expect(judged(lines, [{ ...without, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(["valid"]);
   });
 

@@ -2,7 +2,7 @@
  * I9: a server's snapshot, updated with the log, equals the tree of the log; a snapshot of a different tree is
  * rejected.
  */
-import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -40,7 +40,7 @@ function snapshotOf(txns: readonly Txn[], zxid: Zxid): ServerLog["snapshots"][nu
   writeSnapshot(path, database);
   const { size } = statSync(path);
   expect(size).toBeGreaterThan(SNAPSHOT_HEADER_BYTES);
-  return { name, size, zxid, compression: "none", path };
+  return { name, size, zxid, compression: "none", read: () => readFileSync(path) };
 }
 
 function findings(writer: HistoryWriter, snapshot: ServerLog["snapshots"][number]): string[] {

@@ -2,7 +2,6 @@
  * Compares digests: those in logs and snapshots, and those reported by the servers. Equal histories must lead to equal
  * trees.
  */
-import { readFileSync } from "node:fs";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
 import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
@@ -113,7 +112,7 @@ class DigestReplay {
     for (const { name, snapshots, final } of this.#log.logs) {
       const newest = snapshots.findLast(({ zxid, compression }) => zxid > 0 && compression === "none");
       if (newest === undefined || !final) continue;
-      const restored = this.#restore(newest.path, newest.zxid);
+      const restored = this.#restore(newest.read(), newest.zxid);
       if (restored === null) continue;
       wanted.set(restored.zxid, [
         ...(wanted.get(restored.zxid) ?? []),
@@ -127,11 +126,11 @@ class DigestReplay {
    * null if the snapshot is incomplete, which is normal in runs with disk faults, or if the log does not reach far
    * enough.
    */
-  #restore(path: string, zxid: Zxid): { zxid: Zxid; digest: Database["digest"] } | null {
+  #restore(snapshot: Buffer, zxid: Zxid): { zxid: Zxid; digest: Database["digest"] } | null {
     const database = new Database({ extendedTypes: true });
     try {
       const parser = new SnapshotParser(database);
-      parser.push(readFileSync(path));
+      parser.push(snapshot);
       const settled = Math.max(parser.end()?.zxid ?? zxid, zxid);
       const from = this.#log.find(zxid);
       const named = this.#log.find(settled);

@@ -21,8 +21,15 @@ interface Gone {
   readonly timeoutMs: number;
 }
 
-export function checkOverdueSessions(history: History, timeline: Timeline, findings: Findings): void {
+export function checkOverdueSessions(
+  history: History,
+  timeline: Timeline,
+  localSessions: boolean,
+  findings: Findings,
+): void {
   const gone = goneClients(history);
+  const logged = new Set(timeline.session.filter((_, row) => timeline.type?.[row] === OpCode.createSession));
+  for (const session of gone.keys()) if (localSessions && !logged.has(session)) gone.delete(session);
   if (gone.size === 0) return;
   const quiet = new FaultFreePeriods(history, 0, outagesOf(history));
   const seen = lastSeen(history, gone);

@@ -40,9 +40,15 @@ export function replay(
   reads: Int32Array,
   watched: WatchedChanges,
   findings: Findings,
-  juteMaxBuffer: number,
+  settings: Settings,
 ): boolean {
-  return new Replay(history, timeline, watched, findings, juteMaxBuffer).run(reads);
+  return new Replay(history, timeline, watched, findings, settings).run(reads);
+}
+
+/** Of the servers. */
+interface Settings {
+  readonly juteMaxBuffer: number;
+  readonly localSessions: boolean;
 }
 
 class Replay {
@@ -50,7 +56,7 @@ class Replay {
   readonly #timeline: Timeline;
   readonly #watched: WatchedChanges;
   readonly #findings: Findings;
-  readonly #juteMaxBuffer: number;
+  readonly #settings: Settings;
   readonly #tree = new ZnodeTree();
   /** Only in black-box mode. */
   readonly #blind: BlindReplay | null;
@@ -58,18 +64,12 @@ class Replay {
   /** Znodes with a reported violation, since one wrong answer often causes others. */
   readonly #blamed = new Set<string>();
 
-  constructor(
-    history: History,
-    timeline: Timeline,
-    watched: WatchedChanges,
-    findings: Findings,
-    juteMaxBuffer: number,
-  ) {
+  constructor(history: History, timeline: Timeline, watched: WatchedChanges, findings: Findings, settings: Settings) {
     this.#history = history;
     this.#timeline = timeline;
     this.#watched = watched;
     this.#findings = findings;
-    this.#juteMaxBuffer = juteMaxBuffer;
+    this.#settings = settings;
     this.#blind = timeline.txn === null ? new BlindReplay(history, timeline, this.#tree) : null;
   }
 
@@ -248,6 +248,9 @@ class Replay {
     } else if (!sessions.has(owner) && owner !== 0n && this.#timeline.complete && txn.type !== OpCode.error) {
       // A session may be closed twice, by its client and by expiry at the same time.
       if (write.op === "closeSession" || isFailedMulti(txn)) return;
+      // A local session may write anything but ephemeral nodes; rule 11 checks that it was not closed.
+      if (this.#settings.localSessions && !(write.op === "create" && String(write.mode).startsWith("ephemeral")))
+        return;
       const session = operations.sessions.text(owner);
       this.#sessionFault("S3 expiry is final", "write after the session's end", owner, i, zxid, session);
     }
@@ -278,7 +281,7 @@ class Replay {
   /** S4: the txn lists the nodes that the session owns. */
   #checkClose(owned: readonly string[], { body, sessionId }: Txn, zxid: number): void {
     if (body.type !== OpCode.closeSession || body.paths === null) return;
-    if (listsOwned(body.paths, owned, this.#juteMaxBuffer)) return;
+    if (listsOwned(body.paths, owned, this.#settings.juteMaxBuffer)) return;
     const { expected, actual } = describeDifference(owned, body.paths);
     this.#findings.add({
       property: "S4 a close deletes exactly the session's ephemerals",

@@ -2,7 +2,7 @@ import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.t
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
-import { isWrite, Outcome } from "../../history/operations.ts";
+import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
@@ -17,8 +17,8 @@ interface Headers {
   readonly type: Int32Array;
 }
 
-export function resolveByLog(history: History, log: MergedLog, findings: Findings): Timeline {
-  return new Resolver(history, log, findings).run();
+export function resolveByLog(history: History, log: MergedLog, findings: Findings, localSessions = false): Timeline {
+  return new Resolver(history, log, findings).run(localSessions);
 }
 
 class Resolver {
@@ -41,12 +41,16 @@ class Resolver {
     this.#place = new Float64Array(count).fill(-1);
   }
 
-  run(): Timeline {
+  run(localSessions: boolean): Timeline {
     const { operations } = this.#history;
+    const { session, type } = this.#headers;
+    const global = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
+    const closesLocally = (i: number): boolean =>
+      localSessions && operations.op[i] === Op.closeSession && !global.has(operations.session[i]!);
     const open: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
-      if (!isWrite(operations.op[i]!)) {
+      if (!isWrite(operations.op[i]!) || closesLocally(i)) {
         if (outcome !== Outcome.info && operations.zxid[i]! > 0) this.#settle(i, Fate.observed, operations.zxid[i]!);
       } else if (outcome === Outcome.ok || (outcome === Outcome.fail && isOrderedError(operations.err[i]!))) {
         // Without a zxid, the request never left the client.

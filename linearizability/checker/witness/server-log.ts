@@ -34,7 +34,7 @@ export interface ServerLog {
   readonly from: Int32Array;
   readonly to: Int32Array;
   readonly files: readonly Buffer[];
-  readonly snapshots: readonly (SnapshotFile & { readonly path: string })[];
+  readonly snapshots: readonly (SnapshotFile & Pick<Source, "read">)[];
   /** Indices of txns before which part of the log could not be read. */
   readonly torn: ReadonlySet<number>;
   /** Whether nothing preceded its first txn: the server started with an empty tree, and all logs since then exist. */
@@ -60,7 +60,7 @@ export function readServerLogs(server: number, folder: string): ServerLog[] {
       const path = join(directory, entry.name);
       if (entry.isDirectory()) visit(path, /^before-/.test(entry.name) ? entry.name : copy);
       else if (/^(log|snapshot)\./.test(entry.name)) {
-        const source = { path, name: entry.name, size: statSync(path).size };
+        const source = { name: entry.name, size: statSync(path).size, read: () => readFileSync(path) };
         const others = sources.get(copy);
         if (others === undefined) sources.set(copy, [source]);
         else others.push(source);
@@ -68,13 +68,16 @@ export function readServerLogs(server: number, folder: string): ServerLog[] {
     }
   };
   visit(folder, "");
-  return [...sources].map(([copy, files]) => {
-    const builder = new ServerLogBuilder(server, copy === "" ? `server ${server}` : `server ${server}, ${copy}`);
-    const logs = files.flatMap((file) => named(file, parseLogName));
-    for (const { path, name } of logs.sort((a, b) => a.zxid - b.zxid)) builder.file(name, readFileSync(path));
-    const snapshots = files.flatMap((file) => named(file, parseSnapshotName)).sort((a, b) => a.zxid - b.zxid);
-    return builder.finish(copy === "", snapshots, startOf(snapshots));
-  });
+  return [...sources].map(([copy, files]) => logOfFiles(server, copy, files));
+}
+
+/** `copy`: the name of a copy that was taken during the run; "" for the files at its end. */
+export function logOfFiles(server: number, copy: string, files: readonly Source[]): ServerLog {
+  const builder = new ServerLogBuilder(server, copy === "" ? `server ${server}` : `server ${server}, ${copy}`);
+  const logs = files.flatMap((file) => named(file, parseLogName));
+  for (const { read, name } of logs.sort((a, b) => a.zxid - b.zxid)) builder.file(name, read());
+  const snapshots = files.flatMap((file) => named(file, parseSnapshotName)).sort((a, b) => a.zxid - b.zxid);
+  return builder.finish(copy === "", snapshots, startOf(snapshots));
 }
 
 /** Reads a log from the bytes of its files, oldest first. For tests, and for logs contained in a history. */
@@ -87,15 +90,15 @@ export function serverLogOf(server: number, files: readonly Buffer[]): ServerLog
 /** Zxid of the empty tree with which the server started; -1 if unknown, because the oldest snapshots are missing. */
 function startOf([oldest]: ServerLog["snapshots"]): number {
   if (oldest === undefined) return -1;
-  return oldest.zxid === 0 || isEmptyTree(oldest.path) ? oldest.zxid : -1;
+  return oldest.zxid === 0 || isEmptyTree(oldest.read()) ? oldest.zxid : -1;
 }
 
 /** An ensemble can be set up with such a snapshot, in order to start at a chosen zxid. */
-function isEmptyTree(path: string): boolean {
+function isEmptyTree(snapshot: Buffer): boolean {
   const database = new Database();
   try {
     const parser = new SnapshotParser(database);
-    parser.push(readFileSync(path));
+    parser.push(snapshot);
     parser.end();
   } catch (error) {
     if (error instanceof OperatingError) return false;
@@ -205,7 +208,7 @@ class ServerLogBuilder {
 }
 
 interface Source {
-  readonly path: string;
+  readonly read: () => Buffer;
   readonly name: string;
   readonly size: number;
 }
@@ -213,9 +216,9 @@ interface Source {
 function named<T extends { readonly name: string }>(
   file: Source,
   parse: (file: { readonly name: string; readonly size: number }) => T | null,
-): (T & { readonly path: string })[] {
+): (T & Pick<Source, "read">)[] {
   const parsed = parse(file);
-  return parsed === null ? [] : [{ ...parsed, path: file.path }];
+  return parsed === null ? [] : [{ ...parsed, read: file.read }];
 }
 
 /** Whether `next` directly follows `before`: counters start at 1 in each epoch and increase by one. */

@@ -34,14 +34,19 @@ interface Session {
   created: boolean;
 }
 
-/** Only in white-box mode. `tickTimeMs`: setting of the servers. */
-export function checkSessions(history: History, timeline: Timeline, tickTimeMs: number, findings: Findings): void {
+/** Only in white-box mode. The options are settings of the servers. */
+export function checkSessions(
+  history: History,
+  timeline: Timeline,
+  { tickTimeMs, localSessions }: { readonly tickTimeMs: number; readonly localSessions: boolean },
+  findings: Findings,
+): void {
   if (timeline.type === null) return;
   const sessions = gather(history, timeline);
   checkReadsAfterEnd(history, timeline, sessions, findings);
   const quiet = new FaultFreePeriods(history, GRACE_US);
   for (const session of sessions.values()) {
-    if (session.connectedLine < 0) continue;
+    if (session.connectedLine < 0 || (localSessions && !session.created)) continue;
     const name = history.operations.sessions.text(history.operations.sessions.ids[session.index]!);
     const add = (property: Property, anomaly: string, line: number, ops: number[], summary: string): void => {
       const zxid = session.closed < 0 ? -1 : timeline.zxids[session.closed]!;

@@ -27,6 +27,8 @@ export interface WitnessOptions {
   readonly tickTimeMs: number;
   /** Of the servers, in bytes; default: ZooKeeper's. */
   readonly juteMaxBuffer?: number | undefined;
+  /** Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`). */
+  readonly localSessions?: boolean | undefined;
 }
 
 const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
@@ -42,10 +44,11 @@ export interface WitnessVerdict {
 }
 
 export function checkByWitness(history: History, options: WitnessOptions): WitnessVerdict {
-  const { logs, tickTimeMs, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
+  const { logs, tickTimeMs, localSessions = false, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
   const findings = new Findings();
   const log = logs === null ? null : mergeLogs(logs, answeredIn(history), findings);
-  const timeline = log === null ? resolveByTraces(history, findings) : resolveByLog(history, log, findings);
+  const timeline =
+    log === null ? resolveByTraces(history, findings) : resolveByLog(history, log, findings, localSessions);
   const observers = byPlace(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
   const changes = new WatchedChanges(history, timeline);
@@ -54,10 +57,10 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   checkSessionOrder(history, timeline, findings);
   checkIntroductions(history, findings);
   checkBrokenConnections(history, findings);
-  if (replay(history, timeline, reads, changes, findings, juteMaxBuffer))
+  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions }))
     checkWatches(history, timeline, changes, findings);
-  checkSessions(history, timeline, tickTimeMs, findings);
-  checkOverdueSessions(history, timeline, findings);
+  checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
+  checkOverdueSessions(history, timeline, localSessions, findings);
   checkInvariants(history, timeline, findings);
   checkDigests(history, log, findings);
   const doubts = (log?.gaps ?? []).map((summary): Doubt => ({ reason: "incomplete logs", summary }));

@@ -1,6 +1,5 @@
 /** Data directories that no server has written. */
-import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { closeSync, openSync, writeSync } from "node:fs";
 import { epochOf, makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
@@ -9,31 +8,35 @@ import { snapshotName } from "../../../src/server/persistence/file-names.ts";
 import { snapshotHeader, snapshotTrailer } from "../../../src/server/persistence/snapshot/snapshot-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
+import type { DataFiles } from "../testbed.ts";
 
 const NODES_PER_SLICE = 5000;
 
-/** An empty tree at a chosen zxid. `directory`: for the files (version-2); created if necessary. */
-export function seedDataDir(directory: string, zxid: Zxid): void {
+/** Writes an empty tree at a chosen zxid. */
+export function seedDataDir(files: DataFiles, zxid: Zxid): void {
   const database = new Database();
   // An error txn changes nothing, but sets the tree's zxid.
   const body = { type: OpCode.error, err: -101 } as const;
   database.apply(makeTxn(0n as SessionId, 0, zxid, 0, body, null));
-  mkdirSync(directory, { recursive: true });
-  writeSnapshot(join(directory, snapshotName(zxid)), database);
-  for (const name of ["currentEpoch", "acceptedEpoch"]) writeFileSync(join(directory, name), String(epochOf(zxid)));
+  files.write(snapshotName(zxid), Buffer.concat(Array.from(snapshotOf(database), (part) => Buffer.from(part))));
+  for (const name of ["currentEpoch", "acceptedEpoch"]) files.write(name, Buffer.from(String(epochOf(zxid))));
 }
 
 export function writeSnapshot(path: string, database: Database): void {
   const file = openSync(path, "w");
+  for (const part of snapshotOf(database)) writeSync(file, part);
+  closeSync(file);
+}
+
+function* snapshotOf(database: Database): Generator<Buffer> {
   const source = new TreeSnapshotter(database);
   let sum = ADLER_START;
   for (let part: Buffer | null = snapshotHeader(); part !== null; part = source.next(NODES_PER_SLICE)) {
     sum = adler32(sum, part, 0, part.length);
-    writeSync(file, part);
+    yield part;
   }
   const { digest, lastProcessedZxid: zxid } = database;
-  writeSync(file, snapshotTrailer(sum, digest === null ? null : { zxid, digest }));
-  closeSync(file);
+  yield snapshotTrailer(sum, digest === null ? null : { zxid, digest });
 }
 
 /** The last zxid of an epoch, minus `left`. */

@@ -62,7 +62,7 @@ function attached(tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.Reada
 }
 
 /**
- * Starts a server under a tracer that records every file write and sync (`LostWrites` reads the record). The tracer is
+ * Starts a server under a tracer that records every file write and sync (`ProcessDisks.cutPower` reads the record). The tracer is
  * a grandchild (-D), so that the process that was started is the server itself.
  */
 export function noteWrites(launch: Launch, notes: string): Launch {

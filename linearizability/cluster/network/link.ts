@@ -2,12 +2,12 @@
  * A TCP proxy in front of one port of a server. Clients and other servers are given the proxy's port, so that each
  * direction of their connections can be disturbed separately.
  */
+
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Random } from "../../../src/testing/random.ts";
+import type { LinkKind, Route } from "../testbed.ts";
 import { Pipe } from "./pipe.ts";
 import { Wire } from "./wire.ts";
-
-export type LinkKind = "client" | "quorum" | "election";
 
 export interface LinkOptions {
   /** Id of the connecting server; 0 for clients. */
@@ -31,7 +31,7 @@ const HOST = "127.0.0.1";
 const PATIENCE_MS: Readonly<Record<LinkKind, number>> = { quorum: 1000, election: 60, client: 60 };
 const RETRY_MS = 10;
 
-export class Link {
+export class Link implements Route {
   readonly from: number;
   readonly to: number;
   readonly kind: LinkKind;
@@ -52,6 +52,10 @@ export class Link {
     this.port = options.listenPort;
     this.#options = options;
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => this.#accept(near));
+  }
+
+  get address(): string {
+    return `${HOST}:${this.port}`;
   }
 
   listen(): Promise<void> {

@@ -5,17 +5,13 @@
 
 import { Random } from "../../../src/testing/random.ts";
 import { freePorts, type ServerPorts, serverPorts } from "../ports.ts";
-import { Link, type LinkKind } from "./link.ts";
-import type { Wire } from "./wire.ts";
+import { type ClientRoutes, type LinkKind, PEER_PORTS, type PeerPort, type Routes } from "../testbed.ts";
+import { Link } from "./link.ts";
 
 /** Represents clients as the start of a link. */
 const CLIENTS = 0;
 
-export type PeerPort = "quorum" | "election";
-export const PEER_PORTS: readonly PeerPort[] = ["quorum", "election"];
-
-/** Links from one group of clients to every server, so that this group can be isolated or moved separately. */
-export class ClientLinks {
+class ClientLinks implements ClientRoutes {
   readonly links: readonly Link[];
   readonly #closed: () => void;
 
@@ -24,9 +20,8 @@ export class ClientLinks {
     this.#closed = closed;
   }
 
-  /** As a connect string. */
   get addresses(): string {
-    return this.links.map((link) => `127.0.0.1:${link.port}`).join(",");
+    return this.links.map((link) => link.address).join(",");
   }
 
   async close(): Promise<void> {
@@ -35,7 +30,7 @@ export class ClientLinks {
   }
 }
 
-export class Network {
+export class Network implements Routes {
   readonly servers: readonly ServerPorts[];
   readonly #peerLinks = new Map<string, Link>();
   readonly #clientLinks = new Set<ClientLinks>();
@@ -65,14 +60,8 @@ export class Network {
     return [...this.#peerLinks.values()];
   }
 
-  /** Links of all client groups. */
   get clientLinks(): readonly Link[] {
     return [...this.#clientLinks].flatMap((group) => group.links);
-  }
-
-  /** All directions that carry bytes between two servers, whichever side opened the connection. */
-  wires(from: number, to: number, kinds: readonly PeerPort[] = PEER_PORTS): Wire[] {
-    return kinds.flatMap((kind) => [this.link(from, to, kind).forth, this.link(to, from, kind).back]);
   }
 
   async openClientLinks(): Promise<ClientLinks> {
@@ -85,7 +74,6 @@ export class Network {
     return group;
   }
 
-  /** Id of the server behind an address that a client was given; 0 if there is none. */
   serverOf(address: string): number {
     return this.#serverOfPort.get(Number(address.slice(address.lastIndexOf(":") + 1))) ?? 0;
   }

@@ -463,7 +463,7 @@ function describe(line: TraceLine): string {
 }
 
 /** The chart for a name. */
-function machineOf(chart: string): string | null {
+export function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
   if (["peer", "election", "recovery", "serving", "reconfig"].includes(chart)) return chart;
   if (chart === "observed") return "observed-server";

@@ -18,6 +18,7 @@ export class CommitGhost {
   /** Every txn that a server has passed to its log, and the servers on whose disks it has been. */
   readonly #proposed = new Map<number, { readonly txn: Txn; readonly loggedBy: Set<number> }>();
   readonly #committed: (txn: CommittedTxn) => void;
+  readonly #isCommitted = new Set<number>();
   #voters: readonly number[];
 
   constructor(voters: readonly number[], committed: (txn: CommittedTxn) => void) {
@@ -27,6 +28,16 @@ export class CommitGhost {
 
   get committedZxid(): number {
     return Math.max(this.log.at(-1)?.zxid ?? 0, ...this.epochs.map(({ epoch }) => epoch * 2 ** 32));
+  }
+
+  /** The voters after the last committed txn. */
+  get voters(): readonly number[] {
+    return this.#voters;
+  }
+
+  /** The committed txns with their contents. */
+  txns(): Txn[] {
+    return this.log.map(({ zxid }) => this.#proposed.get(zxid)!.txn);
   }
 
   /** To be called for each new process. */
@@ -56,7 +67,9 @@ export class CommitGhost {
     }
     if (!leads(server)) return;
     const epoch = server.member.peer.context.newEpoch;
-    if (this.epochs.some((known) => known.epoch === epoch)) return;
+    if (this.epochs.findLast((known) => known.epoch === epoch) !== undefined) return;
+    // An operator may have restarted the servers with other members.
+    if (!server.config.reconfigEnabled) this.#voters = server.member.quorum.voters;
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
     this.epochs.push({ epoch, history });
     for (const zxid of history) this.#commit(zxid, null);
@@ -64,11 +77,15 @@ export class CommitGhost {
 
   #historyUpTo(last: Zxid): number[] {
     const before = this.epochs.find(({ epoch }) => epoch === epochOf(last))?.history ?? [];
-    return [...before, ...Array.from({ length: counterOf(last) }, (_, i) => last - counterOf(last) + i + 1)];
+    // An ensemble may have been set up with a snapshot, whose txns nobody has proposed.
+    const own: number[] = [];
+    for (let zxid = last as number; this.#proposed.has(zxid); zxid--) own.push(zxid);
+    return [...before, ...own.reverse()];
   }
 
   #commit(zxid: number, loggedBy: readonly number[] | null): void {
-    if (this.log.some((known) => known.zxid === zxid)) return;
+    if (this.#isCommitted.has(zxid)) return;
+    this.#isCommitted.add(zxid);
     const { sessionId, cxid, body } = this.#proposed.get(zxid)!.txn;
     const configurations = [this.#voters];
     if (body.type === OpCode.reconfig) {
@@ -88,8 +105,7 @@ export class CommitGhost {
       loggedBy,
       configurations,
     };
-    this.log.push(txn);
-    this.log.sort((a, b) => a.zxid - b.zxid);
+    this.log.splice(this.log.findLastIndex((known) => known.zxid < zxid) + 1, 0, txn);
     this.#committed(txn);
   }
 }

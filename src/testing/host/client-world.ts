@@ -2,11 +2,11 @@
 import type { ClientInputs, ClientIoEffect, ClientWorld } from "../../client/io.ts";
 import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
-import type { SimNetwork, SimStream } from "./network.ts";
+import type { Sockets, Stream } from "./network.ts";
 
 export interface SimClientOptions {
   readonly clock: VirtualClock;
-  readonly network: SimNetwork;
+  readonly network: Sockets;
   readonly random: Random;
   /** Name of the client's host in the simulated network, for injecting faults. */
   host(): string;
@@ -33,7 +33,7 @@ class SimClientIo {
   readonly #options: SimClientOptions;
   readonly #host: string;
   readonly #client: ClientInputs;
-  readonly #streams = new Map<number, SimStream>();
+  readonly #streams = new Map<number, Stream>();
   readonly #timers = new Map<string, Happening>();
 
   constructor(options: SimClientOptions, host: string, client: ClientInputs) {

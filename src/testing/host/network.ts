@@ -14,6 +14,25 @@ export interface StreamEnd {
   closed(error?: string): void;
 }
 
+/** One side of a connection. */
+export interface Stream {
+  write(bytes: Buffer): void;
+  end(): void;
+  destroy(): void;
+  pause(paused: boolean): void;
+  /** Calls back when the connection can take more. Without it, that is after a millisecond. */
+  drain?(drained: () => void): void;
+}
+
+/** What a simulated process needs of a network. Addresses are `host:port`. */
+export interface Sockets {
+  listen(address: string, host: string, accept: (peer: string, stream: Stream) => StreamEnd): boolean;
+  unlisten(address: string): void;
+  connect(address: string, end: StreamEnd): Stream;
+  /** The host has crashed: its listeners and connections end. */
+  crash(host: string): void;
+}
+
 /** Bytes in transit between two hosts. */
 export interface Transmission {
   readonly from: string;
@@ -54,11 +73,11 @@ export interface NetworkOptions {
   readonly observed?: (transmission: Transmission) => void;
 }
 
-export class SimNetwork {
+export class SimNetwork implements Sockets {
   readonly #options: NetworkOptions;
   readonly #listeners = new Map<
     string,
-    { readonly host: string; readonly accept: (peer: string, stream: SimStream) => StreamEnd }
+    { readonly host: string; readonly accept: (peer: string, stream: Stream) => StreamEnd }
   >();
   readonly #connections = new Set<Connection>();
   /** Pairs `from>to` of hosts whose traffic is blocked. */
@@ -70,8 +89,7 @@ export class SimNetwork {
     this.#options = options;
   }
 
-  /** `address`: `host:port`. */
-  listen(address: string, host: string, accept: (peer: string, stream: SimStream) => StreamEnd): boolean {
+  listen(address: string, host: string, accept: (peer: string, stream: Stream) => StreamEnd): boolean {
     if (this.#listeners.has(address)) return false;
     this.#listeners.set(address, { host, accept });
     return true;
@@ -81,7 +99,7 @@ export class SimNetwork {
     this.#listeners.delete(address);
   }
 
-  connect(address: string, end: StreamEnd): SimStream {
+  connect(address: string, end: StreamEnd): Stream {
     const connection: Connection = {
       port: Number(address.slice(address.lastIndexOf(":") + 1)),
       ends: [end, null],
@@ -148,7 +166,6 @@ export class SimNetwork {
     }
   }
 
-  /** The host has crashed: its listeners and connections end. */
   crash(host: string): void {
     for (const [address, listener] of this.#listeners) if (listener.host === host) this.#listeners.delete(address);
     for (const connection of [...this.#connections]) {
@@ -292,8 +309,7 @@ function cutAnywhere(bytes: Buffer, random: Random, torn: boolean): Buffer[] {
   return [...parts, rest];
 }
 
-/** One side of a connection. */
-export class SimStream {
+class SimStream implements Stream {
   readonly #network: SimNetwork;
   readonly #connection: Connection;
   readonly #side: 0 | 1;

@@ -10,7 +10,7 @@ import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
-import type { SimNetwork, SimStream, StreamEnd } from "./network.ts";
+import type { Sockets, Stream, StreamEnd } from "./network.ts";
 import { simCryptography } from "./sim-cryptography.ts";
 
 /**
@@ -37,9 +37,9 @@ export interface SimHostOptions {
   /** Host name in the simulated network. */
   readonly name: string;
   readonly config: ServerConfig;
-  readonly clock: VirtualClock;
+  readonly clock: Pick<VirtualClock, "nowMs" | "wallMs" | "after">;
   /** null: nothing listens or connects, and the caller passes the inputs of sockets itself. */
-  readonly network: SimNetwork | null;
+  readonly network: Sockets | null;
   readonly random: () => number;
   readonly memory?: MemoryRules | undefined;
   /** How far the wall clock is ahead of the virtual clock's. Default 0. */
@@ -53,8 +53,6 @@ export interface SimHostOptions {
   /** Receives the lines of the server's trace. */
   readonly traced?: ((line: string) => void) | undefined;
 }
-
-type Stream = Pick<SimStream, "write" | "end" | "destroy" | "pause">;
 
 const NO_FACTS: HostFacts = {
   environment: () => [],
@@ -108,8 +106,9 @@ export class SimHost {
     this.#missed ??= [];
   }
 
-  resume(): void {
-    const missed = this.#missed ?? [];
+  /** `reorder`: the order in which the process finds what it has missed; default: that of the arrival. */
+  resume(reorder = (missed: Input[]) => missed): void {
+    const missed = reorder(this.#missed ?? []);
     this.#missed = null;
     for (const input of missed) this.input(input);
   }
@@ -178,15 +177,8 @@ export class SimHost {
       }
       case "socket.write":
         return this.#write(effect.socket, effect.bytes, effect.slab ?? null);
-      case "socket.drain": {
-        clock.after(1, () => {
-          if (this.#streams.has(effect.socket)) {
-            this.#writes.get(effect.socket)?.flush();
-            this.input({ type: "SOCKET_DRAINED", socket: effect.socket });
-          }
-        });
-        return;
-      }
+      case "socket.drain":
+        return this.#drain(effect.socket);
       case "socket.close":
         this.#writes.get(effect.socket)?.flush();
         return this.#streams.get(effect.socket)?.end();
@@ -238,6 +230,17 @@ export class SimHost {
       this.#writes.set(socket, writes);
     }
     writes.write(bytes, slab);
+  }
+
+  #drain(socket: number): void {
+    const drained = (): void => {
+      if (!this.#streams.has(socket)) return;
+      this.#writes.get(socket)?.flush();
+      this.input({ type: "SOCKET_DRAINED", socket });
+    };
+    const stream = this.#streams.get(socket);
+    if (stream?.drain === undefined) this.#options.clock.after(1, drained);
+    else stream.drain(drained);
   }
 
   #setTimer(id: string, delayMs: number): void {

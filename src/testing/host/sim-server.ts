@@ -29,6 +29,8 @@ export class SimServer {
   readonly reports: Report[] = [];
   /** Why the server exited by itself, if it did. */
   exit: { readonly code: number; readonly reason: string } | null = null;
+  /** While this is true, the disk completes nothing. */
+  isDiskStalled = false;
   readonly #options: SimServerOptions;
   #config: ServerConfig;
   #host: SimHost | null = null;
@@ -113,9 +115,9 @@ export class SimServer {
     this.#host?.pause();
   }
 
-  resume(): void {
+  resume(reorder?: (missed: Input[]) => Input[]): void {
     this.#paused = false;
-    this.#host?.resume();
+    this.#host?.resume(reorder);
   }
 
   input(input: Input): void {
@@ -130,7 +132,7 @@ export class SimServer {
       // After a restart, the new process drives the disk.
       if (host !== this.#host) return;
       this.#diskBusy = false;
-      if (this.disk.step()) this.#driveDisk();
+      if (this.isDiskStalled || this.disk.step()) this.#driveDisk();
     });
   }
 }

@@ -4,7 +4,7 @@
  */
 import { createServer, type Server, type Socket } from "node:net";
 import type { VirtualClock } from "../host/clock.ts";
-import type { SimNetwork, SimStream } from "../host/network.ts";
+import type { SimNetwork, Stream } from "../host/network.ts";
 
 const HOST = "127.0.0.1";
 
@@ -66,7 +66,7 @@ function portOf(listener: Server): number {
 
 function passOn(socket: Socket, network: SimNetwork, clock: VirtualClock, server: string): void {
   const session = new KeptAlive(clock);
-  let stream: SimStream | null = network.connect(server, {
+  let stream: Stream | null = network.connect(server, {
     host: `tcp-${++connections}`,
     connected: () => {},
     data: (chunk) => void socket.write(chunk),
@@ -109,7 +109,7 @@ class KeptAlive {
     this.#clock = clock;
   }
 
-  begin(stream: SimStream): void {
+  begin(stream: Stream): void {
     this.#clock.after(PING_EVERY_MS, () => {
       if (this.#ended) return;
       // Only between two frames, and after the handshake was sent.

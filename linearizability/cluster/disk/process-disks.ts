@@ -1,0 +1,121 @@
+/** Faults of the disks of real processes, made with strace and a small tmpfs. */
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { execaSync } from "execa";
+import type { Random } from "../../../src/testing/random.ts";
+import type { ServerKind } from "../launch.ts";
+import type { ServerProcess } from "../server-process.ts";
+import type { DataFiles, Disks, Facility, Lift } from "../testbed.ts";
+import { fillDisk, freeDisk } from "./fill-disk.ts";
+import { injectIntoSyncs, killTraced, noteWrites, straceLacks } from "./strace.ts";
+import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
+
+/** Size of the file system that contains one server's data. */
+const SMALL_DISK = "64m";
+
+/** A sentence why processes cannot have this here; null if they can. */
+export function processesLack(facility: Facility, kind: ServerKind): string | null {
+  switch (facility) {
+    case "failing syncs":
+      return straceLacks();
+    case "power failures":
+      return kind === "zoetrope" ? straceLacks() : "only positional writes to the log can be followed";
+    case "a small disk":
+      if (process.platform !== "linux") return "a small file system is mounted with Linux's tmpfs";
+      return process.getuid?.() === 0 ? null : "mounting a small file system takes root";
+    case "clocks":
+      return "only the simulator can change the rate of a clock";
+  }
+}
+
+export class ProcessDisks implements Disks {
+  readonly small: ServerProcess[] = [];
+  readonly #servers: readonly ServerProcess[];
+
+  /** Must be created before the servers start for the first time. */
+  constructor(servers: readonly ServerProcess[], facilities: readonly Facility[], random: Random) {
+    this.#servers = servers;
+    if (facilities.includes("power failures"))
+      for (const server of servers) server.wrap = (launch) => noteWrites(launch, notesOf(server));
+    if (!facilities.includes("a small disk")) return;
+    const server = random.pick(servers);
+    fs.mkdirSync(server.filesDir, { recursive: true });
+    execaSync("mount", ["-t", "tmpfs", "-o", `size=${SMALL_DISK}`, "zoetrope-faults", server.filesDir]);
+    this.small.push(server);
+  }
+
+  /** To be called after the servers have ended for the last time. */
+  cleanUp(): void {
+    for (const server of this.#servers) fs.rmSync(notesOf(server), { force: true });
+    for (const { filesDir } of this.small.splice(0)) {
+      // The files are copied to the run folder before the file system is removed.
+      const copy = `${filesDir}.copy`;
+      freeDisk(filesDir);
+      fs.cpSync(filesDir, copy, { recursive: true });
+      execaSync("umount", [filesDir], { reject: false });
+      fs.rmSync(filesDir, { recursive: true, force: true });
+      fs.renameSync(copy, filesDir);
+    }
+  }
+
+  async slow(server: ServerProcess, delayMs: number): Promise<Lift> {
+    return (await injectIntoSyncs(server, `delay_enter=${Math.round(delayMs * 1000)}`)).lift;
+  }
+
+  async fail(server: ServerProcess): Promise<Lift> {
+    return (await injectIntoSyncs(server, "error=EIO")).lift;
+  }
+
+  fill({ filesDir }: ServerProcess): Lift {
+    fillDisk(filesDir);
+    return () => freeDisk(filesDir);
+  }
+
+  /** Keeps a random prefix of the unsynced writes and a part of the next one; the rest is undone. */
+  async cutPower(server: ServerProcess, random: Random): Promise<string> {
+    await killTraced(server);
+    const notes = fs.existsSync(notesOf(server)) ? fs.readFileSync(notesOf(server), "latin1") : "";
+    const writes = unsyncedWrites(notes).filter(({ file }) => file.startsWith(server.filesDir) && fs.existsSync(file));
+    // The restarted server gets a new record.
+    fs.writeFileSync(notesOf(server), "");
+    const kept = random.int(0, writes.length);
+    let lost = 0;
+    for (const [index, write] of writes.entries()) {
+      if (index < kept) continue;
+      const survives = index === kept ? random.int(0, write.length) : 0;
+      blank(write, survives);
+      lost += write.length - survives;
+    }
+    const unsynced = writes.reduce((sum, { length }) => sum + length, 0);
+    return `server ${server.id} loses ${lost} of ${unsynced} bytes that were not synced (${writes.length} writes)`;
+  }
+
+  files({ filesDir, directory }: ServerProcess): DataFiles {
+    fs.mkdirSync(filesDir, { recursive: true });
+    return {
+      names: () => fs.readdirSync(filesDir),
+      read: (name) => fs.readFileSync(join(filesDir, name)),
+      write: (name, bytes) => fs.writeFileSync(join(filesDir, name), bytes),
+      remove: (name) => fs.rmSync(join(filesDir, name)),
+      keep: (names) => {
+        const copies = fs.readdirSync(directory).filter((name) => name.startsWith("before-"));
+        const folder = join(directory, `before-${copies.length + 1}`, "version-2");
+        fs.mkdirSync(folder, { recursive: true });
+        for (const name of names) fs.copyFileSync(join(filesDir, name), join(folder, name));
+      },
+    };
+  }
+}
+
+function notesOf({ directory }: ServerProcess): string {
+  return join(directory, "writes.strace");
+}
+
+function blank({ file, offset, length }: UnsyncedWrite, survives: number): void {
+  const descriptor = fs.openSync(file, "r+");
+  try {
+    fs.writeSync(descriptor, Buffer.alloc(length - survives), 0, length - survives, offset + survives);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * What workloads and nemeses act on. `Cluster` provides it with processes, proxies and real time; the simulator
+ * (`SimulatedCluster`) with production's objects on the simulated host.
+ */
+import { setTimeout as wait } from "node:timers/promises";
+import type { ClientWorld } from "../../src/client/io.ts";
+import type { Random } from "../../src/testing/random.ts";
+import type { Wire } from "./network/wire.ts";
+
+export interface Time {
+  /** Monotonic. */
+  nowMs(): number;
+  /** Since 1970. */
+  wallMs(): number;
+  /** Ends early, without an error, when the signal is aborted. */
+  sleep(ms: number, signal?: AbortSignal): Promise<void>;
+}
+
+export const REAL_TIME: Time = {
+  nowMs: () => performance.now(),
+  wallMs: () => Date.now(),
+  sleep: (ms, signal) => wait(ms, undefined, signal && { signal }).catch(() => {}),
+};
+
+/** Ends a fault. */
+export type Lift = () => unknown;
+
+/** One server. */
+export interface Machine {
+  readonly id: number;
+  readonly running: boolean;
+  /** Running and not paused. */
+  readonly healthy: boolean;
+  /** Stopped by a nemesis that will restart it; nothing else may do so. */
+  heldDown: boolean;
+  /** Why the server may exit by itself at present; null: this would be unexpected. */
+  excused: string | null;
+  start(): void;
+  /** SIGKILL. */
+  kill(): Promise<void>;
+  /** SIGTERM, and SIGKILL if the server does not end. */
+  stop(): Promise<unknown>;
+  /** SIGSTOP. */
+  pause(): void;
+  resume(): void;
+}
+
+export const PEER_PORTS = ["quorum", "election"] as const;
+export type PeerPort = (typeof PEER_PORTS)[number];
+export type LinkKind = PeerPort | "client";
+
+/** The way from a server, or from clients (`from` is 0), to one port of a server. */
+export interface Route {
+  readonly from: number;
+  readonly to: number;
+  readonly kind: LinkKind;
+  /** What a client is given to use it. */
+  readonly address: string;
+  /** The direction towards the server, and the other one. */
+  readonly forth: Wire;
+  readonly back: Wire;
+  /** Number of open connections. */
+  readonly connections: number;
+  /** Resets every connection. */
+  reset(): unknown;
+}
+
+/** Routes from one group of clients to every server, so that this group can be isolated or moved separately. */
+export interface ClientRoutes {
+  readonly links: readonly Route[];
+  /** As a connect string. */
+  readonly addresses: string;
+  close(): Promise<void>;
+}
+
+export interface Routes {
+  readonly peerLinks: readonly Route[];
+  /** Of all groups of clients. */
+  readonly clientLinks: readonly Route[];
+  openClientLinks(): Promise<ClientRoutes>;
+  /** Id of the server behind an address that a client was given; 0 if there is none. */
+  serverOf(address: string): number;
+}
+
+/** The logs, snapshots and epoch files of a stopped server. */
+export interface DataFiles {
+  names(): string[];
+  read(name: string): Buffer;
+  write(name: string, bytes: Buffer): void;
+  remove(name: string): void;
+  /** Keeps a copy of these files, which the checker reads as a separate log. */
+  keep(names: readonly string[]): void;
+}
+
+export interface Disks {
+  /** Every write and sync of the running server takes so much longer. */
+  slow(server: Machine, delayMs: number): Promise<Lift>;
+  /** Writes and syncs of the running server fail with EIO. */
+  fail(server: Machine): Promise<Lift>;
+  /** The servers whose disks can be filled. */
+  readonly small: readonly Machine[];
+  fill(server: Machine): Lift;
+  /** Kills the server, and undoes a random part of what it has not synced. Returns a sentence about the loss. */
+  cutPower(server: Machine, random: Random): Promise<string>;
+  files(server: Machine): DataFiles;
+}
+
+/** What a nemesis may need that processes have only after preparation, or not at all. */
+export type Facility = "failing syncs" | "a small disk" | "power failures" | "clocks";
+
+export type Role = "looking" | "following" | "leading" | "observing";
+
+export interface Testbed {
+  readonly time: Time;
+  /** A clock for time limits, which does not advance while the servers wait for a processor. */
+  patienceMs(): number;
+  readonly servers: readonly Machine[];
+  readonly ids: readonly number[];
+  /** The servers without the observers. */
+  readonly voters: readonly Machine[];
+  /** The smallest majority. */
+  readonly quorum: number;
+  readonly network: Routes;
+  readonly disks: Disks;
+  /** Sockets and timers for a client with this connect string. */
+  clientWorld(addresses: string): ClientWorld;
+  /** The role as last observed. */
+  role(server: Machine): Role;
+  /** Waits for a leader; rejects if none appears. */
+  leader(timeoutMs?: number): Promise<Machine>;
+  /** Waits until all servers serve clients; rejects if they do not. */
+  serves(timeoutMs: number): Promise<void>;
+  /** The last zxid that a server has applied; null while it does not serve. */
+  lastZxid(server: Machine): Promise<number | null>;
+  /** Digest by zxid, for some txns that the server remembers. */
+  digests(server: Machine): Promise<ReadonlyMap<number, string>>;
+  /** Sets the members in a server's configuration for its next start; default: all. */
+  setMembers(server: Machine, ids?: readonly number[]): void;
+  /** The server's line for a reconfig that adds it. */
+  memberLine(server: Machine): string;
+  /** Orders a leadership transfer. Returns the reason of a refusal, or null. */
+  transfer(leader: Machine, successor: Machine): Promise<string | null>;
+  /** Connects to a port, sends the bytes, and disconnects when the server does or the time is over. */
+  probe(server: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<unknown>;
+  /** Lets the server's monotonic clock run at this multiple of the true rate. */
+  drift(server: Machine, rate: number): void;
+}

@@ -1,0 +1,86 @@
+/** The phases of every run, on processes and in the simulator: load with faults, load without them, final reads. */
+import type { Testbed } from "../cluster/testbed.ts";
+import { vanishing } from "../workloads/vanishing.ts";
+import { type Workload, WorkloadContext, type WorkloadContextOptions } from "../workloads/workload-context.ts";
+import { finalPhase } from "./final-phase.ts";
+import type { Recorder } from "./recorder.ts";
+
+const SERVING_WITHIN_MS = 40_000;
+const SETTLED_WITHIN_MS = 30_000;
+const LOOKED_AT_EVERY_MS = 500;
+
+export interface Phases extends Pick<WorkloadContextOptions, "seed" | "load" | "leastPerSecond" | "sessionMs"> {
+  readonly cluster: Testbed;
+  readonly recorder: Recorder;
+  readonly workloads: readonly Workload[];
+  /** Injects faults and heals them; the load runs meanwhile. */
+  faults(context: WorkloadContext): Promise<void>;
+  /** Duration of the load without faults before the end. */
+  readonly healMs: number;
+  /** The servers' setting of this name; default true. */
+  readonly leaderServes?: boolean;
+  /** Interrupts the run. */
+  readonly signal: AbortSignal;
+  say(text: string): void;
+}
+
+/** @returns sentences about problems that no fault explains */
+export async function runPhases(phases: Phases): Promise<string[]> {
+  const { cluster, recorder, signal, say } = phases;
+  const findings: string[] = [];
+
+  /** Clients should work without faults. If they do not, this is reported, and the run continues. */
+  async function within<T>(promise: Promise<T>, what: string): Promise<T | null> {
+    const late = Symbol("late");
+    for (const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS; cluster.patienceMs() < untilMs; ) {
+      const outcome = await Promise.race([promise, cluster.time.sleep(LOOKED_AT_EVERY_MS).then(() => late)]);
+      if (typeof outcome !== "symbol") return outcome;
+    }
+    findings.push(`${SETTLED_WITHIN_MS / 1000} s without faults, and still ${what}.`);
+    return null;
+  }
+
+  await cluster.serves(SERVING_WITHIN_MS);
+  const workloads = [...phases.workloads, vanishing];
+  const context = new WorkloadContext({
+    ...phases,
+    perSecond: workloads.reduce((sum, { perSecond }) => sum + perSecond, 0),
+    addresses: (await cluster.network.openClientLinks()).addresses,
+  });
+  signal.addEventListener("abort", () => context.stop(), { once: true });
+  const first = context.open(context.random("set up"));
+  for (const workload of workloads) await workload.setUp(context, first);
+  await context.close(first);
+
+  recorder.phase("load");
+  say(`load: ${phases.workloads.map(({ name }) => name).join(", ")}`);
+  let failure: unknown = null;
+  const load = Promise.all(workloads.map((workload) => workload.run(context))).catch((error: unknown) => {
+    failure = error;
+    context.stop();
+  });
+  await phases.faults(context);
+  recorder.phase("heal");
+  say("heal: no more faults");
+  await context.sleep(phases.healMs);
+  context.stop();
+  if (signal.aborted) return findings;
+  await within(load, "clients wait for their last answers");
+  if (failure !== null) throw failure;
+  await within(context.closeAll(), "clients wait for their sessions to be closed");
+
+  recorder.phase("final");
+  say("final: synced reads and digests");
+  try {
+    await cluster.serves(SERVING_WITHIN_MS);
+  } catch {
+    const silent = cluster.servers.filter((member) => cluster.role(member) === "looking").map(({ id }) => id);
+    const verb = silent.length > 1 ? "do" : "does";
+    return [...findings, `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`];
+  }
+  const found = await within(
+    finalPhase(cluster, context, recorder, phases.leaderServes ?? true),
+    "the last reads wait for their answers",
+  );
+  return [...findings, ...(found ?? [])];
+}

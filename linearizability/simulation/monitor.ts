@@ -1,0 +1,80 @@
+/**
+ * Watches simulated servers for what no client can see: the invariants of `spec/` about commits and about servers without
+ * a leader, and the servers' own complaints. The history checker evaluates the invariants about clients.
+ */
+import { CommitGhost } from "../../model-tests/models/servers/commit-ghost.ts";
+import { byName } from "../../spec/invariants/by-name.ts";
+import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
+import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
+import type { Report } from "../../src/common/io/environment.ts";
+import { isServed } from "../../src/server/requests/connection/connection-table.ts";
+import type { Server } from "../../src/server/server.ts";
+
+const HAS_QUORUM = byName(SERVICE_INVARIANTS, "CommitHasQuorum")[0]!;
+const IS_KEPT = byName(SERVICE_INVARIANTS, "CommittedIsKept")[0]!;
+const LETS_GO = byName(SERVICE_INVARIANTS, "LeaderlessServerLetsGo")[0]!;
+
+export interface Failure {
+  /** The property; failures with the same name count as the same when a schedule is shrunk. */
+  readonly name: string;
+  readonly detail: string;
+}
+
+export class Monitor {
+  readonly failures: Failure[] = [];
+  readonly ghost: CommitGhost;
+  /** By process: the time on its own clock at which it last stopped serving. */
+  readonly #lostLeaderMs = new WeakMap<Server, number>();
+
+  constructor(voters: readonly number[]) {
+    this.ghost = new CommitGhost(voters, (txn) => {
+      if (HAS_QUORUM.holds({ log: [txn] })) return;
+      const voters = txn.configurations.map((ids) => ids.join(", ")).join(" and of ");
+      const facts = `${formatZxid(txn.zxid as Zxid)} needs a majority of ${voters}, and is logged by ${txn.loggedBy?.join(", ")}`;
+      this.#violated(HAS_QUORUM, facts);
+    });
+  }
+
+  /** To be called for each new process. */
+  started(server: Server): void {
+    if (!server.config.standalone) this.ghost.watch(server);
+  }
+
+  diskAnswered(server: Server): void {
+    this.ghost.stepped(server);
+  }
+
+  /** `nowMs`: the server's monotonic clock. */
+  turnEnded(server: Server, nowMs: number): void {
+    const { peer } = server.member;
+    this.ghost.stepped(server);
+    if (server.view.mode() !== null || peer.context.kind === "observer") return void this.#lostLeaderMs.delete(server);
+    const sinceMs = this.#lostLeaderMs.get(server) ?? nowMs;
+    this.#lostLeaderMs.set(server, sinceMs);
+    const clients = [...server.service.connections()].filter(({ state }) => isServed[state]).length;
+    const leaderlessMs = Math.floor(nowMs - sinceMs);
+    if (LETS_GO.holds({ servers: [{ leaderlessMs, clients }] })) return;
+    this.#violated(LETS_GO, `server ${server.config.serverId} has ${clients} clients after ${leaderlessMs} ms`);
+  }
+
+  /** `isExcused`: whether a fault of the server's disk explains errors. */
+  reported(id: number, { level, message, data }: Report, isExcused: boolean): void {
+    if ((level === "error" && !isExcused) || message.startsWith("an event that its chart"))
+      this.fail("NoComplaint", `server ${id} reports: ${message} ${JSON.stringify(data ?? {})}`);
+  }
+
+  /** To be called at the end of the run. */
+  finish(): void {
+    const { log, epochs } = this.ghost;
+    const forgetful = epochs.find((epoch) => !IS_KEPT.holds({ log, epochs: [epoch] }));
+    if (forgetful !== undefined) this.#violated(IS_KEPT, `epoch ${forgetful.epoch} does not`);
+  }
+
+  fail(name: string, detail: string): void {
+    this.failures.push({ name, detail });
+  }
+
+  #violated({ name, sentence }: { readonly name: string; readonly sentence: string }, facts: string): void {
+    this.fail(name, `${sentence} But ${facts}.`);
+  }
+}

@@ -1,0 +1,37 @@
+/** Container nodes and nodes with a time to live, which the leader deletes while clients still use them. */
+import { prepare, type Workload } from "./workload-context.ts";
+
+const ROOT = "/containers";
+const ACTORS = 3;
+const PER_SECOND = 15;
+/** All clients move to other nodes after so many operations, so that each history is small enough for the search. */
+const USES = 150;
+
+export const containers: Workload = {
+  name: "containers",
+  about: "clients add and remove children of containers, and write nodes that have a short time to live",
+  perSecond: 60,
+  settings: { extendedTypesEnabled: "true", "znode.container.checkIntervalMs": "100" },
+  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  async run(context) {
+    let uses = 0;
+    await context.crowd(ACTORS, (index) =>
+      context.actor(`containers ${index}`, (client, random) =>
+        context.paced(PER_SECOND, random, client, async () => {
+          const { zk } = client;
+          const path = `${ROOT}/c${Math.floor(uses++ / USES)}.${random.below(3)}`;
+          const child = `${path}/${random.below(2)}`;
+          const actions = [
+            () => zk.create(path, null, { container: true }),
+            () => zk.create(path, null, { ttlMs: random.int(50, 1000) }),
+            () => zk.create(child, null, { ephemeral: random.chance(0.3) }),
+            () => zk.delete(child),
+            () => zk.setData(path, String(client.proc)),
+            () => zk.exists(path, () => {}),
+          ];
+          await random.pick<() => Promise<unknown>>(actions)();
+        }),
+      ),
+    );
+  },
+};
