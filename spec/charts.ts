@@ -17,7 +17,9 @@ import {
   CLIENT_CONNECTION_EVENTS,
   ELECTION_EVENTS,
   type EventSource,
+  FORWARDED_WRITE_EVENTS,
   LEARNER_HANDLER_EVENTS,
+  LEASE_EVENTS,
   LOGIN_EVENTS,
   OBSERVED_SERVER_EVENTS,
   PEER_EVENTS,
@@ -29,6 +31,8 @@ import {
   TRANSFER_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
+import { forwardedWriteMachine } from "./serving/forwarded-write.machine.ts";
+import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
@@ -97,6 +101,18 @@ export const charts: readonly Chart[] = [
     title: "What a server does with its clients while its roles come and go; one per server.",
     machine: servingMachine,
     sources: SERVING_EVENTS,
+  },
+  {
+    role: "Sessions",
+    title: "A write or a sync on the server of its client; one per request, compiled to an integer.",
+    machine: forwardedWriteMachine,
+    sources: FORWARDED_WRITE_EVENTS,
+  },
+  {
+    role: "Sessions",
+    title: "How a server renews the leases of its clients; one per server, compiled to an integer.",
+    machine: leaseRenewalMachine,
+    sources: LEASE_EVENTS,
   },
   {
     role: "Sessions",

@@ -11,6 +11,8 @@ import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
 import type { ReconfigEvent } from "./ensemble/reconfig.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
+import type { ForwardedWriteEvent } from "./serving/forwarded-write.machine.ts";
+import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
@@ -160,6 +162,32 @@ export const SERVING_EVENTS: Sources<ServingEvent> = {
   LEADER_LOST: "inside",
   ROLE_ENDED: "inside",
   TXN_APPLIED: "inside",
+};
+
+export const FORWARDED_WRITE_EVENTS: Sources<ForwardedWriteEvent> = {
+  WRITE_QUEUED: "wire",
+  SYNC_QUEUED: "wire",
+  LEADER_PRESENT: "inside",
+  LEADER_LOST: "inside",
+  EPOCH_CHANGED: "inside",
+  EPOCH_CONTINUED: "inside",
+  COMMITTED: "inside",
+  SYNCED: "wire",
+  ANSWERED_HERE: "inside",
+  CONNECTION_ENDED: "inside",
+};
+
+export const LEASE_EVENTS: Sources<LeaseEvent> = {
+  LEADER_FOUND: "inside",
+  STARTED_ALONE: "inside",
+  ROLE_ENDED: "inside",
+  CLIENT_HEARD: "wire",
+  REPORT_DUE: "inside",
+  REPORT_CONFIRMED: "wire",
+  SESSION_REQUESTED: "wire",
+  TURN_ENDED: "inside",
+  CLIENTS_REMAIN: "inside",
+  NO_CLIENT_REMAINS: "inside",
 };
 
 export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {

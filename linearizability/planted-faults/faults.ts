@@ -132,12 +132,10 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: "submitted-twice",
     about: "Requests that wait for a reply when the leader dies are sent to the next leader twice.",
     file: "src/server/requests/requests.js",
-    before: `if (request.submitted && !request.completed)
-                this.#forward(connection, request);`,
-    after: `if (request.submitted && !request.completed) {
-                this.#forward(connection, request);
-                if (request.op !== OpCode.sync) this.#forward(connection, request);
-            }`,
+    before: "request.state = next;",
+    after: `request.state = next;
+        if (event === events.EPOCH_CHANGED && request.op !== OpCode.sync)
+            this.#forward(connection, request, this.#upstream);`,
     workloads: ["pipeline", "register", "set", "queue"],
     // The other servers keep running, with requests that wait for the next leader.
     nemesis: "kill-leader",

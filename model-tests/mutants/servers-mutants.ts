@@ -36,10 +36,32 @@ export interface Deletion extends Edit {
 }
 
 const SERVING_CHART = "spec/serving/serving.machine.js";
+const WRITE_CHART = "spec/serving/forwarded-write.machine.js";
+const LEASE_CHART = "spec/serving/lease-renewal.machine.js";
 const REQUESTS = "src/server/requests";
 const REPLICATION = "src/server/replication";
 
 export const SERVERS_DELETIONS: readonly Deletion[] = [
+  {
+    name: "the next history does not answer a write in doubt",
+    story: "So the write is submitted again, although it has taken effect.",
+    file: WRITE_CHART,
+    before: /COMMITTED: "#answered",\s+EPOCH_CHANGED/,
+    after: "EPOCH_CHANGED",
+    bounds: TWO_CRASHES,
+    killer: "WritesInOrder",
+    faults: 1,
+  },
+  {
+    name: "a report extends leases before it is confirmed",
+    story: "The follower is cut off, so the leader never gets the report.",
+    file: LEASE_CHART,
+    before: 'target: "#reported", actions: [effect("wait.begin"), effect("report.send")',
+    after: 'target: "#confirmed", actions: [effect("report.send"), effect("leases.extend")',
+    bounds: LOCK_AT_FOLLOWER,
+    killer: "ConnectedMeansAlive",
+    faults: 1,
+  },
   {
     name: "replies to uncommitted txns are not held back",
     story: "A follower applies what it has logged when the next role begins, and the next leader may truncate it.",
@@ -73,9 +95,9 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   {
     name: "a write is submitted again in the same epoch",
     story: "Only the link had broken, and the leader still has the write.",
-    file: `${REQUESTS}/requests.js`,
-    before: "!newEpoch && connection.queue.hasForwardedWrite",
-    after: "false",
+    file: WRITE_CHART,
+    before: 'target: "givenUp"',
+    after: "...submit",
     bounds: SAME_EPOCH,
     killer: "WritesInOrder",
     faults: 3,
@@ -134,7 +156,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "output never waits for a lease",
     story: "Events keep a client connected whose own packets vanish, so the lock gets two holders.",
     file: `${REQUESTS}/client-service.js`,
-    before: "this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs())",
+    before: "this.leases.holdsOutput(connection, this.#options.environment.monotonicMs())",
     after: "false",
     bounds: LOCK_AT_FOLLOWER,
     killer: "ConnectedMeansAlive",

@@ -37,8 +37,11 @@ export type TransferEvent =
   | { readonly type: "ALL_COMMITTED" }
   /** There is no zxid for one more txn. */
   | { readonly type: "COUNTER_EXHAUSTED" }
-  /** `dispensable`: whether this server and its other followers are a quorum without the successor. */
-  | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean }
+  /**
+   * `dispensable`: whether this server and its other followers are a quorum without the successor. `connected`: whether
+   * the successor has an election connection to this server.
+   */
+  | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean; readonly connected: boolean }
   | { readonly type: "SUCCESSOR_VOTED" }
   | { readonly type: "SUCCESSOR_LOST" }
   | { readonly type: "LEADERSHIP_LOST" }
@@ -71,7 +74,8 @@ const transferSetup = setup({
   actions: chartActions<TransferEffect>(),
   guards: {
     objected: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
-    successorDispensable: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.dispensable,
+    successorNeeded: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
+    successorConnected: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.connected,
     transferring: stateIn("#paused"),
     leadsItself: ({ context, event }) => event.type === "LEADER_FOUND" && event.leader === context.self,
   },
@@ -94,6 +98,8 @@ const refuse = (reason: (context: TransferContext) => string) =>
       effect("requests.resume"),
     ],
   }) as const;
+
+const successorLost = refuse(({ successor }) => `server ${successor} has lost its connection to the leader`);
 
 const takeOrder = transferSetup.assign(({ event }) =>
   event.type === "TRANSFER_ORDERED" ? { successor: event.successor, refusal: event.objection, elected: null } : {},
@@ -119,14 +125,12 @@ const transfer = transferSetup.createStateConfig({
       description: "This server still leads, but new requests wait. If the transfer fails, the epoch continues.",
       entry: effect("requests.pause"),
       initial: "replicating",
-      on: {
-        SUCCESSOR_LOST: refuse(({ successor }) => `server ${successor} has lost its connection to the leader`),
-        LEADERSHIP_LOST: refuse(() => "this server has lost the leadership meanwhile"),
-      },
+      on: { LEADERSHIP_LOST: refuse(() => "this server has lost the leadership meanwhile") },
       states: {
         replicating: {
           description: "The successor gets the longest history.",
           initial: "committing",
+          on: { SUCCESSOR_LOST: successorLost },
           after: {
             answerLimit: refuse(
               ({ successor, answerLimitMs }) =>
@@ -146,8 +150,13 @@ const transfer = transferSetup.createStateConfig({
               entry: effect("lastTxn.send"),
               on: {
                 SUCCESSOR_ACKED: [
-                  { guard: "successorDispensable", target: "#paused.awaitingVote" },
-                  { target: "#steppedDown", description: "The others cannot elect anybody without the successor." },
+                  {
+                    guard: "successorNeeded",
+                    target: "#steppedDown",
+                    description: "The others cannot elect anybody without the successor.",
+                  },
+                  { guard: "successorConnected", target: "#paused.awaitingVote.connected" },
+                  { target: "#paused.awaitingVote.unconnected" },
                 ],
               },
             },
@@ -163,6 +172,14 @@ const transfer = transferSetup.createStateConfig({
             ),
           },
           on: { SUCCESSOR_VOTED: "#steppedDown" },
+          initial: "connected",
+          states: {
+            connected: {
+              description: "If the successor's election connection ends, the successor has failed.",
+              on: { SUCCESSOR_LOST: successorLost },
+            },
+            unconnected: { description: "The successor has no election connection yet. It opens one to vote." },
+          },
         },
       },
     },

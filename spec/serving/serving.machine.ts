@@ -2,7 +2,7 @@
  * What a server does with its clients while its roles come and go (decision 9). Diagram: serving.
  *
  * Difference from Apache ZooKeeper, which closes every connection when a role ends: here sessions stay connected while
- * the next leader is elected. Their leases (src/server/requests/connection/leases.ts) apply in every state.
+ * the next leader is elected. Their leases (lease-renewal.machine.ts) apply in every state.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn } from "../chart-actions.ts";

@@ -42,8 +42,6 @@ export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions;
   /** The role whose requests wait, the successor's link to it, and the txn that only the successor has. */
   #paused: { readonly leader: LeaderRole; readonly follower: LearnerHandler; last?: Proposal } | null = null;
-  /** Whether the successor had an election connection when it was disconnected. If not, it opens one to vote. */
-  #wasReached = false;
   /** Passes the successor's vote to the election. */
   #deliverVote: (() => void) | null = null;
 
@@ -115,15 +113,16 @@ export class LeadershipTransfer {
     const { leader, follower, last } = this.#paused!;
     const { broadcast } = leader;
     if (broadcast === null) return { type: "LEADERSHIP_LOST" };
-    if (this.chart.matches(`${PAUSED}.awaitingVote`))
-      return this.#wasReached && !member.reaches(follower.sid) ? { type: "SUCCESSOR_LOST" } : null;
+    const connected = member.reaches(follower.sid);
+    if (this.chart.matches(`${PAUSED}.awaitingVote.unconnected`)) return null;
+    if (this.chart.matches(`${PAUSED}.awaitingVote.connected`)) return connected ? null : { type: "SUCCESSOR_LOST" };
     if (leader.follower(follower.sid) !== follower) return { type: "SUCCESSOR_LOST" };
     if (this.chart.matches(`${PAUSED}.replicating.committing`)) {
       if (broadcast.outstandingCount > 0) return null;
       return { type: broadcast.exhausted ? "COUNTER_EXHAUSTED" : "ALL_COMMITTED" };
     }
     if (follower.highestAck < last!.zxid) return null;
-    return { type: "SUCCESSOR_ACKED", dispensable: leader.isFollowedBy(member.quorum, follower.sid) };
+    return { type: "SUCCESSOR_ACKED", dispensable: leader.isFollowedBy(member.quorum, follower.sid), connected };
   }
 
   #perform(effect: TransferEffect): void {
@@ -141,7 +140,6 @@ export class LeadershipTransfer {
         paused.last = paused.leader.primary!.emptyProposal();
         return paused.follower.send(PacketType.PROPOSAL, paused.last.zxid, paused.last.entry);
       case "successor.disconnect":
-        this.#wasReached = member.reaches(successor);
         return paused.follower.closed("it is to become the leader");
       case "requests.resume":
         this.#paused = null;

@@ -28,7 +28,7 @@ import type { ConfigurationHistory } from "./replication/membership/ensemble-mem
 import { Replica } from "./replication/replica.ts";
 import { Audit, type AuditEvent } from "./requests/audit.ts";
 import { ClientService, NEXT_TURN } from "./requests/client-service.ts";
-import { LEASE_CHECK } from "./requests/connection/leases.ts";
+import { LEASE_DEADLINE } from "./requests/connection/leases.ts";
 import { operatedServer } from "./server-view.ts";
 import { Database } from "./tree/database.ts";
 
@@ -277,7 +277,7 @@ export class Server implements OperatedServer {
     this.#tickedMs = null;
     this.#clock.at(atMs);
     this.member.tick();
-    this.service.tick();
+    this.service.leases.tick();
     this.#clock.step();
   }
 
@@ -304,8 +304,9 @@ export class Server implements OperatedServer {
         effects.push({ type: "timer.set", id, delayMs: this.config.purgeIntervalHours * MS_PER_HOUR });
         return this.storage.purge();
       case NEXT_TURN:
-      case LEASE_CHECK:
         return;
+      case LEASE_DEADLINE:
+        return this.service.leases.fire();
       default:
         if (id.startsWith("serving:")) return this.service.chart.fire(id);
         return id.startsWith("transfer:") ? this.transfer.chart.fire(id) : this.member.fire(id);

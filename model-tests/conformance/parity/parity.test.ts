@@ -23,7 +23,7 @@ import { type ChartSamples, chartSamples } from "./samples.ts";
 import { eventTypesOf, STEPS, visit, type Walker, walks } from "./walk.ts";
 
 /** Charts that production compiles to integers (src/common/charts/compiled-table.ts). */
-const COMPILED = ["server-connection", "session"];
+const COMPILED = ["forwarded-write", "lease-renewal", "server-connection", "session"];
 const NO_SAMPLES: ChartSamples = { input: fc.constant(undefined), payloads: {} };
 
 const MAX_ROUNDS = 40;
@@ -219,9 +219,9 @@ test("charts compiled to integers are equivalent to the original", () => {
   const compiled = [...charts, ...fixtures].filter(({ machine }) => COMPILED.includes(machine.id));
   expect(compiled.map(({ machine }) => machine.id).sort()).toEqual([...COMPILED].sort());
   for (const { machine } of compiled) {
-    const table = compileTable(machine);
+    const table = compileTable(machine, { runsTimers: true });
     const configurations = compileHotTable(machine);
-    walks(machine, NO_SAMPLES, ({ next }) => {
+    walks(machine, chartSamples[machine.id] as ChartSamples, ({ next }) => {
       let { snapshot, actions } = initialStep(machine);
       let state = table.initial;
       expect(table.initialEffects).toEqual(effectsOf(actions));
@@ -234,7 +234,14 @@ test("charts compiled to integers are equivalent to the original", () => {
         expect(reached === UNEXPECTED).toBe(!lists(event.type));
         ({ snapshot, actions } = step(machine, snapshot, event));
         expect(table.effects(state, column)).toEqual(effectsOf(actions));
+        const before = table.timers[state];
         if (reached !== UNEXPECTED) state = reached;
+        const timer = table.timers[state];
+        const started = actions.filter(({ type }) => type === "xstate.raise").map(({ params }) => params);
+        const isStarted = timer !== undefined && timer !== before;
+        expect(started).toMatchObject(isStarted ? [{ id: timer.eventType, delay: table.delayMs(timer, event) }] : []);
+        const isCleared = before !== undefined && timer !== before;
+        expect(actions.some(({ type }) => type === "xstate.cancel")).toBe(isCleared);
         expect(table.states[state]).toBe(configurations.of(snapshot).path);
         expect(table.isFinal(state)).toBe(snapshot.status === "done");
       }

@@ -14,6 +14,8 @@ import { observedServerMachine } from "../../../spec/ensemble/observed-server.ma
 import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
+import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.machine.ts";
+import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
@@ -172,7 +174,7 @@ const clientConnection = samples(
 
 const transfer = samples(leadershipTransferMachine, record({ self: server, answerLimitMs: fc.constant(500) }), {
   TRANSFER_ORDERED: record({ successor: server, objection: pick(null, null, null, "this server does not lead") }),
-  SUCCESSOR_ACKED: record({ dispensable: fc.boolean() }),
+  SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
   LEADER_FOUND: record({ leader: server }),
 });
 
@@ -222,6 +224,11 @@ const all = [
   recovery,
   clientConnection,
   serving,
+  samples(forwardedWriteMachine, none, {}),
+  samples(leaseRenewalMachine, none, {
+    TURN_ENDED: record({ minTimeoutMs: pick(600, 4000) }),
+    CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000) }),
+  }),
   samples(serverConnectionMachine, none, {}),
   samples(sessionMachine, none, {}),
 ];

@@ -11,6 +11,8 @@ import { observedServerMachine } from "../../../spec/ensemble/observed-server.ma
 import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
+import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.machine.ts";
+import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
@@ -25,6 +27,7 @@ import {
   handlerAlphabet,
   LearnerHandlerRig,
 } from "./rigs/learner-handler-rig.ts";
+import { LeaseRig, leaseAlphabet } from "./rigs/lease-rig.ts";
 import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
 import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./rigs/observed-server-rig.ts";
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
@@ -34,6 +37,7 @@ import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-r
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
 import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
+import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts";
 
 const EPOCH = 3 as Epoch;
 
@@ -162,6 +166,17 @@ function connectionSetting(name: string, leastPairs: number, variant: Connection
   return { name, leastPairs, input: undefined, alphabet: connectionAlphabet, rig };
 }
 
+function writeSetting(variant: WriteVariant, leastPairs: number): Setting {
+  const rig = () => new WriteRig(variant);
+  return {
+    name: `that arrives at a server with ${variant}`,
+    leastPairs,
+    input: undefined,
+    alphabet: writeAlphabet,
+    rig,
+  };
+}
+
 export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: electionMachine,
@@ -243,8 +258,12 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: leadershipTransferMachine,
     settings: [
-      transferSetting("with two followers", 75, { dispensable: true }),
-      transferSetting("with the successor alone", 70, { dispensable: false }),
+      transferSetting("with two followers", 75, { dispensable: true, connected: true }),
+      {
+        ...transferSetting("whose successor has no election connection", 70, { dispensable: true, connected: false }),
+        similar: true,
+      },
+      transferSetting("with the successor alone", 70, { dispensable: false, connected: true }),
     ],
   },
   {
@@ -256,6 +275,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
       alphabet: servingAlphabet,
       rig: () => new ServingRig(leaderServes),
     })),
+  },
+  {
+    machine: forwardedWriteMachine,
+    settings: [writeSetting("a leader", 27), writeSetting("no leader", 31), writeSetting("a read-only role", 6)],
+  },
+  {
+    machine: leaseRenewalMachine,
+    settings: [
+      { name: "of a server", leastPairs: 139, input: undefined, alphabet: leaseAlphabet, rig: () => new LeaseRig() },
+    ],
   },
   {
     machine: sessionMachine,

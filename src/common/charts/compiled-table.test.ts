@@ -68,6 +68,8 @@ describe("compileTable", () => {
     refuse(lamp.createMachine({ id: "m", context: { n: 1 } })).toThrow("has a context");
     const plain = setup({});
     refuse(plain.createMachine({ initial: "a", states: { a: { after: { 10: "a" } } } })).toThrow("timers");
+    const twoTimers = plain.createMachine({ initial: "a", after: { 20: ".a" }, states: { a: { after: { 10: "a" } } } });
+    expect(() => compileTable(twoTimers, { runsTimers: true })).toThrow("timers");
     refuse(plain.createMachine({ initial: "a", states: { a: { on: { X: { guard: () => true } } } } })).toThrow(
       "guards",
     );

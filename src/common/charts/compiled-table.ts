@@ -1,7 +1,7 @@
 /**
  * Compiles a simple chart into integers, so that the state of a session is one small integer and a step is an array
- * read. The chart's whole state must be its leaf: no context, guards, timers or history, and only effects that are
- * plain data. Other charts run in a ChartRunner; `compileTable` reports the violated rule.
+ * read. The chart's whole state must be its leaf: no context, guards or history, at most one timer at a time, and
+ * only effects that are plain data. Other charts run in a ChartRunner; `compileTable` reports the violated rule.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from "xstate";
 import { assert } from "../assert.ts";
@@ -15,6 +15,8 @@ export const UNEXPECTED = -1;
 
 export type EventTypeOf<M extends AnyStateMachine> = EventFromLogic<M>["type"] & string;
 
+type Timer = AnyStateNode["after"][number];
+
 export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** Dotted path of each state, by its index. */
   readonly states: readonly string[];
@@ -22,14 +24,20 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly events: Readonly<Record<EventTypeOf<M>, number>>;
   readonly initial: number;
   readonly initialEffects: readonly TEffect[];
+  /** The timer that runs in each state. A step restarts it only if the next state has another one. */
+  readonly timers: readonly (Timer | undefined)[];
+  readonly #delays: AnyStateMachine["implementations"]["delays"];
   readonly #columns: number;
   readonly #next: Int16Array;
   readonly #effects: (readonly TEffect[])[];
   readonly #configurations: readonly Configuration[];
   readonly #final: readonly boolean[];
 
-  constructor(machine: M) {
-    checkCompilable(machine);
+  constructor(chart: M, runsTimers: boolean) {
+    checkCompilable(chart);
+    this.#delays = chart.implementations.delays;
+    // The events below have no data from which a delay could be computed.
+    const machine = chart.provide({ delays: Object.fromEntries(Object.keys(this.#delays).map((it) => [it, 0])) }) as M;
     const table = compileHotTable(machine);
     const types = eventTypes(machine.root);
     const start = initialStep(machine);
@@ -39,6 +47,11 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<EventTypeOf<M>, number>;
     this.initial = this.state(table.of(start.snapshot).path);
     this.initialEffects = effectsIn<TEffect>(start.actions);
+    this.timers = resting.map(({ _nodes }) => {
+      const timers = _nodes.flatMap(({ after }) => after);
+      assert(timers.length <= Number(runsTimers), `Chart ${chart.id} has more timers at a time than its caller runs.`);
+      return timers[0];
+    });
     this.#configurations = table.configurations;
     this.#final = resting.map((snapshot) => snapshot.status === "done");
     this.#columns = types.length;
@@ -77,6 +90,12 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return this.#effects[state * this.#columns + event] as readonly TEffect[];
   }
 
+  /** The delay of a timer, which may depend on the event that starts it. */
+  delayMs({ delay }: Timer, event: EventFromLogic<M>): number {
+    const ms = this.#delays[delay as string] ?? delay;
+    return (typeof ms === "function" ? ms({ event } as never, undefined) : ms) as number;
+  }
+
   /** Names of the hot handlers in a state, by event type, as in ChartRunner. */
   admitted(state: number): Readonly<Record<string, string | undefined>> {
     return (this.#configurations[state] as Configuration).admitted;
@@ -97,8 +116,9 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   }
 }
 
-export function compileTable<M extends AnyStateMachine>(machine: M): CompiledTable<M> {
-  return new CompiledTable(machine);
+/** `runsTimers`: whether the caller runs the table's `timers`. */
+export function compileTable<M extends AnyStateMachine>(machine: M, { runsTimers = false } = {}): CompiledTable<M> {
+  return new CompiledTable(machine, runsTimers);
 }
 
 function effectsIn<TEffect>(actions: readonly ChartAction[]): readonly TEffect[] {
@@ -118,7 +138,7 @@ function eventTypes(root: AnyStateNode): string[] {
   visit(root, (node) => {
     for (const type of node.transitions.keys()) types.add(type);
   });
-  return [...types].filter((type) => !type.startsWith("xstate."));
+  return [...types].filter((type) => !type.startsWith("xstate.") || type.startsWith("xstate.after."));
 }
 
 function checkCompilable(machine: AnyStateMachine): void {
@@ -128,14 +148,14 @@ function checkCompilable(machine: AnyStateMachine): void {
   visit(machine.root, (node) => {
     const where = `Chart ${machine.id}, state ${pathOf(node) || "(root)"}`;
     assert(node.type !== "parallel" && node.type !== "history", `${where}: ${node.type} states are not compiled.`);
-    assert(node.after.length === 0, `${where}: timers are not compiled.`);
     const transitions = [...node.transitions.values(), node.always ?? []].flat();
     for (const transition of transitions) {
       assert(!transition.eventType.includes("*"), `${where}: wildcards are not compiled.`);
       assert(transition.guard === undefined, `${where}, event ${transition.eventType}: guards are not compiled.`);
     }
     for (const action of [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)]) {
-      const { params } = action as { params?: unknown };
+      const { params, id, sendId } = action as { params?: unknown; id?: string; sendId?: string };
+      if (node.after.some(({ eventType }) => eventType === (id ?? sendId))) continue;
       assert(typeof params !== "function", `${where}: only effects that are plain data are compiled.`);
       assert(["effect", "hot"].includes(actionType(action)), `${where}: ${actionType(action)} is not compiled.`);
     }

@@ -50,13 +50,13 @@ export class ClientService {
   /** The watches of this server's clients, which the database triggers. */
   readonly watches: WatchTable<ClientConnection>;
   readonly memory: ClientMemory;
+  readonly leases: Leases;
   /** Must be started before anything else is called. */
   readonly chart: RunningChart<typeof servingMachine, ServingFunctions>;
   readonly #options: ClientServiceOptions;
   readonly #notifications: Notifications;
   readonly #authentication: Authentication;
   readonly #connections: Connections;
-  readonly #leases: Leases;
   readonly #openings: SessionOpening;
   readonly #requests: Requests;
   readonly #logins: Logins;
@@ -111,11 +111,11 @@ export class ClientService {
       },
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
-    this.#leases = new Leases(options, this.#connections);
+    this.leases = new Leases(options, this.#connections);
     this.#openings = new SessionOpening(
       options,
       this.#connections,
-      this.#leases,
+      this.leases,
       this.#requests.orphans,
       () => this.chart.matches("leaderless.newcomers.waiting") || this.chart.matches("serving.paused.waiting"),
     );
@@ -205,7 +205,7 @@ export class ClientService {
     // No output may be sent to a client after an event for it was left out.
     this.#notifications.endTurn(this.#overflowed);
     if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
-    this.#leases.endTurn(nowMs, effects);
+    this.leases.send({ type: "TURN_ENDED", minTimeoutMs: this.#options.config.minSessionTimeoutMs });
     this.memory.traffic += this.#connections.flush(effects, this.#holds);
     if (this.memory.traffic >= BYTES_BETWEEN_LOOKS) this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
@@ -319,12 +319,7 @@ export class ClientService {
 
   /** The answer to `Upstream.renew`. */
   renewed(): void {
-    this.#leases.renewed();
-  }
-
-  /** Called every half tick. */
-  tick(): void {
-    this.#leases.tick();
+    this.leases.send({ type: "REPORT_CONFIRMED" });
   }
 
   // ---- for the operator
@@ -375,7 +370,7 @@ export class ClientService {
       case "role.forget":
         this.#role = null;
         this.#upstream = null;
-        return this.#leases.serve(null);
+        return this.leases.serve(null);
       case "newcomers.drop":
         return this.#connections.dropNewcomers();
       case "clients.drop":
@@ -392,7 +387,7 @@ export class ClientService {
     this.#locals = this.#keptLocals ?? (role.mode === "read-only" ? this.#localSessions() : null);
     const upstream = this.#locals?.serve(role) ?? role;
     this.#upstream = upstream;
-    this.#leases.serve(upstream);
+    this.leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
     const { orphans } = this.#requests;
     // In a new epoch, writes to the last leader that are not committed by now never will be.
@@ -403,7 +398,7 @@ export class ClientService {
 
   #dropAll(): void {
     this.#connections.dropAll();
-    this.#leases.serve(null);
+    this.leases.serve(null);
     this.#openings.suspend();
     this.#locals?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
@@ -444,12 +439,12 @@ export class ClientService {
   #touch(connection: ClientConnection): void {
     // Local sessions are kept alive even if there is no leader.
     (this.#upstream ?? this.#locals)?.touch(connection.sessionId, connection.timeoutMs);
-    this.#leases.heard(connection);
+    this.leases.heard(connection);
   }
 
   readonly #holds = (connection: ClientConnection): boolean =>
     this.chart.matches("leaderless.output.held") ||
-    this.#leases.holdsOutput(connection, this.#options.environment.monotonicMs());
+    this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

@@ -268,7 +268,7 @@ test("a learner reports each active session to its leader once", () => {
       ids.push(...sessions.map(({ sessionId }) => sessionId));
       server.service.renewed();
     };
-    server.service.tick();
+    server.service.leases.tick();
     server.endTurn();
     return ids;
   };

@@ -1,4 +1,6 @@
 import type { ServerConnectionHot } from "../../../spec/connection/server-connection.machine.ts";
+import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write.machine.ts";
+import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
@@ -10,13 +12,15 @@ import type { Connections } from "./connection/connections.ts";
 import type { Logins } from "./connection/logins.ts";
 import { OrphanedWrites } from "./connection/orphaned-writes.ts";
 import { beginReply, endReply } from "./connection/reply.ts";
-import { isRunnable, KeptBytes, PendingRequest } from "./connection/request-queue.ts";
+import { isRunnable, KeptBytes, PendingRequest, writeTable } from "./connection/request-queue.ts";
 import type { Reads } from "./read/reads.ts";
 import { kindOf, RequestKind } from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
+
+const { events } = writeTable;
 
 /** The chart's hot event: one request as bytes. The state determines how it is handled. */
 interface ConnectionFunctions {
@@ -26,7 +30,7 @@ interface ConnectionFunctions {
 /**
  * Keeps the order of each session's requests (CommitProcessor, FinalRequestProcessor). A read is executed at once unless
  * a write or sync of its own session precedes it; replies are sent in the order of the requests. The scheduler decides
- * whose turn it is.
+ * whose turn it is, and the forwarded-write chart what becomes of a write or a sync.
  */
 export class Requests implements Executor {
   /** Monotonic time, read once per chunk or txn, because reading the clock for each request would be noticeable. */
@@ -59,14 +63,14 @@ export class Requests implements Executor {
     this.#onRequest = connectionTable.functions<ConnectionFunctions, "REQUEST">("REQUEST", handlers);
   }
 
-  /** Submits all unanswered requests to the leader. `newEpoch`: whether a different leader may have received them. */
+  /** A role starts, which ends the last one. `newEpoch`: whether the last one had another leader. */
   open(upstream: Upstream, newEpoch: boolean): void {
     this.#options.audit?.abandon();
+    this.suspend();
     this.#upstream = upstream;
     this.#keepsWrites = upstream.mode !== "standalone";
     this.nowMs = this.#options.environment.monotonicMs();
-    for (const connection of this.#connections.all.values())
-      if (connection.queue.head !== null) this.#submitAgain(connection, newEpoch);
+    this.#stepAll(newEpoch ? events.EPOCH_CHANGED : events.EPOCH_CONTINUED);
   }
 
   /** Writes and syncs wait for the next role. */
@@ -74,6 +78,7 @@ export class Requests implements Executor {
     this.#upstream = null;
     this.#syncs = [];
     this.#keepsWrites = true;
+    this.#stepAll(events.LEADER_LOST);
   }
 
   close(): void {
@@ -138,9 +143,9 @@ export class Requests implements Executor {
     if (this.orphans.size > 0 && this.orphans.take(txn)) return;
     const head = connection?.queue.head;
     if (connection === undefined || head === undefined || head === null) return;
-    // The write was sent through another server, before the client moved here.
-    if (head.xid !== txn.cxid || !head.forwarded || head.op === OpCode.sync) return;
-    if (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession) return;
+    if (head.xid !== txn.cxid || (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession)) return;
+    // If the chart expects no txn, the write was sent through another server, before the client moved here.
+    if (!this.#step(connection, head, events.COMMITTED)) return;
     this.nowMs = this.#options.environment.monotonicMs();
     this.scheduler.committed(head);
     this.#shift(connection);
@@ -156,7 +161,7 @@ export class Requests implements Executor {
   answerHere(connection: ClientConnection, op: number, error: number): boolean {
     const { queue } = connection;
     const { head } = queue;
-    if (head?.op !== op) return false;
+    if (head?.op !== op || !this.#step(connection, head, events.ANSWERED_HERE)) return false;
     if (op === OpCode.sync) {
       queue.syncs--;
       this.#syncs.pop();
@@ -171,9 +176,7 @@ export class Requests implements Executor {
     const sync = this.#syncs.shift();
     if (sync === undefined) return;
     const { connection, request } = sync;
-    request.completed = true;
-    // The connection has ended in the meantime, so its queue is empty.
-    if (connection.queue.length === 0) return;
+    if (!this.#step(connection, request, events.SYNCED)) return;
     connection.queue.syncs--;
     this.nowMs = this.#options.environment.monotonicMs();
     this.advance(connection);
@@ -182,9 +185,8 @@ export class Requests implements Executor {
   /** The connection no longer represents its session: discards its requests, but remembers the writes in progress. */
   forget(connection: ClientConnection): void {
     const { queue } = connection;
-    for (let request = queue.head; request !== null; request = request.next) {
-      if (request.forwarded && request.op !== OpCode.sync) this.orphans.add(connection.sessionId, request.xid);
-    }
+    for (let request = queue.head; request !== null; request = request.next)
+      this.#step(connection, request, events.CONNECTION_ENDED);
     this.scheduler.forget(connection);
     this.#options.counters.outstanding -= queue.length;
     connection.counters.outstanding = 0;
@@ -308,17 +310,42 @@ export class Requests implements Executor {
     else this.#options.counters.writes++;
     this.scheduler.submitted(connection, request);
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
-    request.submitted = true;
     request.authInfo = connection.authInfo;
     this.#push(connection, request);
-    this.#forward(connection, request);
+    this.#step(connection, request, request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED);
+    if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
   }
 
-  /** Sends the request to the leader, if there is one. */
-  #forward(connection: ClientConnection, request: PendingRequest): void {
-    const upstream = this.#upstream;
-    if (upstream === null) return;
-    request.forwarded = true;
+  /** Returns false if the event does not concern the request in its present state. */
+  #step(connection: ClientConnection, request: PendingRequest, event: number): boolean {
+    const from = request.state;
+    const next = writeTable.next(from, event);
+    if (next === UNEXPECTED) return false;
+    request.state = next;
+    for (const effect of writeTable.effects(from, event)) this.#perform(connection, request, effect);
+    return true;
+  }
+
+  #stepAll(event: number): void {
+    // A step may remove requests from the queue, so the loop needs a copy.
+    for (const connection of this.#connections.all.values())
+      for (const request of connection.queue.requests()) this.#step(connection, request, event);
+  }
+
+  #perform(connection: ClientConnection, request: PendingRequest, effect: ForwardedWriteEffect): void {
+    switch (effect.type) {
+      case "request.submit":
+        return this.#forward(connection, request, this.#upstream!);
+      case "connection.end":
+        return this.#connections.end(connection);
+      case "orphan.remember":
+        return this.orphans.add(connection.sessionId, request.xid);
+      default:
+        effect satisfies never;
+    }
+  }
+
+  #forward(connection: ClientConnection, request: PendingRequest, upstream: Upstream): void {
     const { xid: cxid, op, authInfo, bytes, start, end } = request;
     const { sessionId } = connection;
     const ask = { sessionId, cxid, op, body: bytes.subarray(start, end), authInfo, owner: upstream.serverId };
@@ -326,16 +353,5 @@ export class Requests implements Executor {
     if (op !== OpCode.sync) return upstream.submit(ask);
     this.#syncs.push({ connection, request });
     upstream.sync(ask);
-  }
-
-  /**
-   * The history of a new epoch is complete and applied here, so a write that it has not answered was not executed and
-   * never will be. In the same epoch, the leader may still have it.
-   */
-  #submitAgain(connection: ClientConnection, newEpoch: boolean): void {
-    if (!newEpoch && connection.queue.hasForwardedWrite) return this.#connections.end(connection);
-    // A request that is refused at once leaves the queue.
-    for (const request of connection.queue.requests())
-      if (request.submitted && !request.completed) this.#forward(connection, request);
   }
 }

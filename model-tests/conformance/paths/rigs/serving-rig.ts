@@ -36,7 +36,7 @@ export class ServingRig extends RecordingRig {
     super();
     let recording = false;
     const charts = new ChartRunners({
-      timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+      timer: (id, delayMs) => id.startsWith("serving:") && this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
       unexpected: (_, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
       stepped: (_, __, event, to) => recording && this.steps.push({ event, to }),
     });

@@ -16,6 +16,8 @@ import type { Line } from "./isolated-server.ts";
 export interface TransferVariant {
   /** Whether server 2 runs, so that the leader has a quorum without its successor. */
   readonly dispensable: boolean;
+  /** Whether the successor has an election connection when it acknowledges the last txn. */
+  readonly connected: boolean;
 }
 
 export const TRANSFER_INPUT = { self: 3, answerLimitMs: 500 } as const;
@@ -32,10 +34,10 @@ const MAY_FOLLOW = new Set([
   "QUORUM_UNREACHABLE",
 ]);
 
-export function transferAlphabet({ dispensable }: TransferVariant) {
+export function transferAlphabet({ dispensable, connected }: TransferVariant) {
   return (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
     listedIn(snapshot).flatMap((type): EventObject[] => {
-      if (type === "SUCCESSOR_ACKED") return [{ type, dispensable } as EventObject];
+      if (type === "SUCCESSOR_ACKED") return [{ type, dispensable, connected } as EventObject];
       if (type === "LEADER_FOUND")
         return [{ type, leader: snapshot.context.refusal === null ? SUCCESSOR : 3 } as EventObject];
       if (type !== "TRANSFER_ORDERED") return [{ type }];
@@ -56,7 +58,7 @@ export class TransferRig extends RecordingRig {
   #voted = false;
   #lastLine: Line | null = null;
 
-  constructor({ dispensable }: TransferVariant) {
+  constructor({ dispensable, connected }: TransferVariant) {
     super();
     this.#dispensable = dispensable;
     const world = new World({
@@ -78,6 +80,10 @@ export class TransferRig extends RecordingRig {
     this.#run([1, 2], () => false);
     const remote = { host: "c1", port: 1 };
     this.#leader.input({ type: "SOCKET_ACCEPTED", socket: CLIENT_SOCKET, port: "client", remote, tls: null });
+    // The leader replaces a broken election connection within milliseconds, so the rig hides it instead.
+    const { member } = this.#leader.server!;
+    const reaches = member.reaches.bind(member);
+    member.reaches = (id) => reaches(id) && (connected || id !== SUCCESSOR);
     this.#watchRequests();
     this.takeSteps();
     this.takeOutputs();

@@ -1,16 +1,32 @@
 /** The times of a lease. model-tests/simulator/leases.test.ts checks what they guarantee. */
 import { expect, test } from "vitest";
 import { ping } from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { chartsWithoutTimers, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 /** A follower with a session of 6 s. The test confirms its reports. */
 function follower() {
-  const server = Object.assign(new StandaloneServer(), { mode: "follower", renew: () => {} });
+  let deadlineMs = Number.POSITIVE_INFINITY;
+  let checks = 0;
+  const timer = (_: string, delayMs: number | null): void => {
+    deadlineMs = server.time.ms + (delayMs ?? Number.POSITIVE_INFINITY);
+  };
+  const server = new StandaloneServer({}, null, Object.assign(chartsWithoutTimers(), { timer }), false);
+  server.service.open(Object.assign(server, { mode: "follower", renew: () => {} }));
+  /** Lets the time pass with the timers that are due. Returns how many have fired so far. */
+  const wait = (ms: number): number => {
+    const endMs = server.time.ms + ms;
+    for (; deadlineMs <= endMs; checks++) {
+      server.time.ms = deadlineMs;
+      server.turn(() => server.service.leases.fire());
+    }
+    server.pass(endMs - server.time.ms);
+    return checks;
+  };
   const confirm = (): void => {
     server.service.renewed();
     server.endTurn();
   };
-  return { server, client: server.connect(6000), confirm };
+  return { server, client: server.connect(6000), confirm, wait };
 }
 
 test("after a third of the timeout, answers wait for the leader's confirmation", () => {
@@ -35,15 +51,34 @@ test("a confirmation counts from when the reported client was heard, however lat
 });
 
 test("without a confirmation, a client is sent away after half of its timeout, and cannot come back", () => {
-  const { server, client } = follower();
+  const { server, client, wait } = follower();
   server.pass(1000);
   client.ask(...ping);
-  server.pass(1950);
+  wait(1999);
   expect(client.closed).toBe(false);
-  server.pass(50);
+  expect(wait(1)).toBe(2);
   expect([client.closed, server.reports]).toMatchObject([true, [{ level: "warn", data: { count: 1 } }]]);
   const again = server.accept();
   expect([again.connect({ sessionId: client.sessionId }), again.closed]).toEqual([null, true]);
+});
+
+test("the deadlines of a thousand clients share their checks", () => {
+  const { server, wait } = follower();
+  const clients = Array.from({ length: 1000 }, (_, i) => server.connect(4000 + i));
+  server.service.suspend(10_000);
+  server.endTurn();
+  expect(wait(2525)).toBe(21);
+  expect(clients.every(({ closed }) => closed)).toBe(true);
+});
+
+test("a confirmation that has waited while the server was frozen keeps the client", () => {
+  const { server, client, confirm } = follower();
+  server.pass(1000);
+  client.ask(...ping);
+  server.time.ms += 2500;
+  server.service.leases.fire();
+  confirm();
+  expect(client.closed).toBe(false);
 });
 
 test.for([

@@ -1,54 +1,63 @@
-/**
- * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after the last thing that it
- * has received. So a server may send it something only while the session cannot expire within that time (decision 9).
- *
- * A server reports the clients that it has heard, and the leader confirms the report after a quorum has answered a ping.
- * Then no leader, present or future, expires such a session until T after its client was heard. This assumes that the
- * clocks of clients and servers run at the same rate; they need not show the same time.
- */
-import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+/** Runs the lease-renewal chart, which says what a lease promises. Each lease is the `leaseFromMs` of a connection. */
+import {
+  ANSWER_UNTIL,
+  CONFIRM_WITHIN,
+  type LeaseEffect,
+  type LeaseEvent,
+  type LeaseHot,
+  leaseRenewalMachine,
+  RENEW_FROM,
+  SEND_AWAY_FROM,
+} from "../../../../spec/serving/lease-renewal.machine.ts";
+import type { Charts } from "../../../common/charts/chart-runners.ts";
+import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
+import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { ServingOptions } from "../serving-options.ts";
 import type { Upstream } from "../upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsSession, isServed } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
-// Ages of a lease, as parts of T.
-/** From this age on, the client is reported at once instead of at the next tick, so that a busy one never waits. */
-const RENEW_FROM = 1 / 6;
-const ANSWER_UNTIL = 1 / 3;
-/** The client is sent away, and has the other half of T to find a server that has a leader. */
-const SEND_AWAY_FROM = 1 / 2;
-/** Part of T that the leader has for its confirmation. */
-const CONFIRM_WITHIN = 1 / 6;
+/** The host's timer for the chart's `after`. */
+export const LEASE_DEADLINE = "lease deadline";
 
-/** A timer that causes turns while this server waits for a leader or for its confirmation. */
-export const LEASE_CHECK = "lease check";
-const CHECK_EVERY_MS = 50;
+const table = compileTable(leaseRenewalMachine, { runsTimers: true });
+
+interface LeaseFunctions {
+  CLIENT_HEARD(connection: ClientConnection): void;
+}
 
 export class Leases {
-  readonly #options: ServingOptions;
+  /** State in the lease-renewal chart. */
+  state = table.initial;
+  readonly #options: ServingOptions & { readonly charts: Charts };
   readonly #connections: Connections;
+  readonly #onHeard: readonly (LeaseFunctions["CLIENT_HEARD"] | undefined)[];
   #upstream: Upstream | null = null;
-  /** Clients that were heard since the last report. */
+  /** Clients that were heard since the last report, and those in the report that the leader has not confirmed yet. */
   #heard: ClientConnection[] = [];
-  /** The report that the leader has not confirmed yet; there is one at a time. */
   #reported: ClientConnection[] = [];
-  /** Monotonic time in ms since which this server waits for a leader or its confirmation; infinity if it does not. */
-  #waitingSinceMs = Number.POSITIVE_INFINITY;
-  #reportDue = false;
-  #checkAtMs = 0;
+  /** Monotonic time of the last `wait.begin`. */
+  #waitBeganMs = 0;
 
-  constructor(options: ServingOptions, connections: Connections) {
+  constructor(options: ServingOptions & { readonly charts: Charts }, connections: Connections) {
     this.#options = options;
     this.#connections = connections;
+    const handlers: HandlersOf<LeaseHot, LeaseFunctions> = {
+      "lease.request": (connection) => this.#request(connection),
+      "lease.grant": (connection) => {
+        connection.leaseFromMs = connection.heardMs;
+      },
+    };
+    this.#onHeard = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
   }
 
   /** A role starts, or with null ends. What the last leader has not confirmed is reported to the next one. */
   serve(upstream: Upstream | null): void {
-    const nowMs = this.#options.environment.monotonicMs();
     this.#upstream = upstream;
-    this.#waitingSinceMs = upstream === null ? Math.min(this.#waitingSinceMs, nowMs) : Number.POSITIVE_INFINITY;
+    const mode = upstream?.mode;
+    const isAlone = mode === "standalone" || mode === "read-only";
+    this.send({ type: upstream === null ? "ROLE_ENDED" : isAlone ? "STARTED_ALONE" : "LEADER_FOUND" });
     for (const connection of this.#reported.splice(0)) this.heard(connection);
     this.#heard = this.#heard.filter(({ state }) => isServed[state]);
     this.tick();
@@ -56,14 +65,7 @@ export class Leases {
 
   /** The client was active at its `heardMs`. */
   heard(connection: ClientConnection): void {
-    if (this.#decidesAlone) {
-      connection.leaseFromMs = connection.heardMs;
-      return;
-    }
-    if (connection.heardMs - connection.leaseFromMs >= connection.timeoutMs * RENEW_FROM) this.#reportDue = true;
-    if (connection.touched) return;
-    connection.touched = true;
-    this.#heard.push(connection);
+    this.#onHeard[this.state]!(connection);
   }
 
   /**
@@ -71,24 +73,20 @@ export class Leases {
    * whether the leader can be reached.
    */
   admits({ timeoutMs }: ClientConnection): boolean {
-    this.#reportDue = !this.#decidesAlone;
-    return !this.#isOverdue(timeoutMs, this.#options.environment.monotonicMs());
+    this.send({ type: "REPORT_DUE" });
+    if (table.next(this.state, table.events.REPORT_CONFIRMED) === UNEXPECTED) return true;
+    return this.#options.environment.monotonicMs() < this.#waitBeganMs + timeoutMs * CONFIRM_WITHIN;
   }
 
   /** Called every half tick. */
   tick(): void {
-    if (this.#heard.length > 0) this.#reportDue = true;
+    if (this.#heard.length > 0) this.send({ type: "REPORT_DUE" });
   }
 
-  /** The answer to `Upstream.renew`. */
-  renewed(): void {
-    const nowMs = this.#options.environment.monotonicMs();
-    this.#waitingSinceMs = Number.POSITIVE_INFINITY;
-    for (const connection of this.#reported.splice(0)) {
-      if (nowMs < connection.leaseFromMs + connection.timeoutMs) connection.leaseFromMs = connection.reportedMs;
-      // The session may have expired before the report arrived. Its client finds out when it reconnects.
-      else if (isServed[connection.state]) this.#connections.step(connection, "LEASE_ENDED");
-    }
+  /** The timer LEASE_DEADLINE has fired. */
+  fire(): void {
+    const timer = table.timers[this.state];
+    if (timer !== undefined) this.send({ type: timer.eventType } as LeaseEvent);
   }
 
   /**
@@ -100,49 +98,76 @@ export class Leases {
     return heardMs > leaseFromMs || this.#options.database.ownsEphemerals(sessionId);
   }
 
-  /** Sends the report if it is due, and sends clients away if the leader does not confirm it. */
-  endTurn(nowMs: number, effects: Effects): void {
-    if (this.#reportDue && this.#waitingSinceMs > nowMs) this.#report(nowMs);
-    if (this.#waitingSinceMs > nowMs || nowMs < this.#checkAtMs || this.#connections.bySession.size === 0) return;
-    // The timer must not fire before the check is due, so the two times differ.
-    this.#checkAtMs = nowMs + CHECK_EVERY_MS / 2;
-    effects.push({ type: "timer.set", id: LEASE_CHECK, delayMs: CHECK_EVERY_MS });
-    if (this.#isOverdue(this.#options.config.minSessionTimeoutMs, nowMs)) this.#sendAway(nowMs);
+  /** Takes a step of the chart, if its state lists the event. */
+  send(event: LeaseEvent): void {
+    const from = this.state;
+    const column = table.events[event.type];
+    const next = table.next(from, column);
+    if (next === UNEXPECTED) return;
+    this.state = next;
+    const timer = table.timers[next];
+    if (timer !== table.timers[from])
+      this.#options.charts.timer(LEASE_DEADLINE, timer ? table.delayMs(timer, event) : null);
+    for (const effect of table.effects(from, column)) this.#perform(effect, this.#options.environment.monotonicMs());
   }
 
-  /** Whether no other server can expire this server's sessions. */
-  get #decidesAlone(): boolean {
-    const mode = this.#upstream?.mode;
-    return mode === "standalone" || mode === "read-only";
+  #perform(effect: LeaseEffect, nowMs: number): void {
+    switch (effect.type) {
+      case "wait.begin":
+        this.#waitBeganMs = nowMs;
+        return;
+      case "report.send":
+        return this.#report();
+      case "leases.extend":
+        return this.#extend(nowMs);
+      case "clients.sendAway":
+        return this.#sendAway(nowMs);
+      default:
+        effect satisfies never;
+    }
   }
 
-  #isOverdue(timeoutMs: number, nowMs: number): boolean {
-    return nowMs - this.#waitingSinceMs >= timeoutMs * CONFIRM_WITHIN;
+  #request(connection: ClientConnection): void {
+    const { heardMs, leaseFromMs, timeoutMs } = connection;
+    if (heardMs - leaseFromMs >= timeoutMs * RENEW_FROM) this.send({ type: "REPORT_DUE" });
+    if (connection.touched) return;
+    connection.touched = true;
+    this.#heard.push(connection);
   }
 
-  #report(nowMs: number): void {
-    this.#reportDue = false;
-    if (this.#upstream === null || this.#decidesAlone) return;
-    this.#waitingSinceMs = nowMs;
+  #report(): void {
     this.#reported = this.#heard.splice(0);
     for (const connection of this.#reported) {
       connection.touched = false;
       connection.reportedMs = connection.heardMs;
     }
-    this.#upstream.renew(this.#reported);
+    this.#upstream!.renew(this.#reported);
+  }
+
+  #extend(nowMs: number): void {
+    for (const connection of this.#reported.splice(0)) {
+      if (nowMs < connection.leaseFromMs + connection.timeoutMs) connection.leaseFromMs = connection.reportedMs;
+      // The session may have expired before the report arrived. Its client finds out when it reconnects.
+      else if (isServed[connection.state]) this.#connections.step(connection, "LEASE_ENDED");
+    }
   }
 
   #sendAway(nowMs: number): void {
     const { bySession } = this.#connections;
     const before = bySession.size;
+    let nextMs = Number.POSITIVE_INFINITY;
     for (const connection of bySession.values()) {
       const { state, timeoutMs, leaseFromMs } = connection;
-      const runsOut = awaitsSession[state] || nowMs - leaseFromMs >= timeoutMs * SEND_AWAY_FROM;
-      if (runsOut && this.#isOverdue(timeoutMs, nowMs)) this.#connections.step(connection, "LEASE_ENDED");
+      const runsOutMs = awaitsSession[state] ? nowMs : leaseFromMs + timeoutMs * SEND_AWAY_FROM;
+      const deadlineMs = Math.max(runsOutMs, this.#waitBeganMs + timeoutMs * CONFIRM_WITHIN);
+      if (deadlineMs <= nowMs) this.#connections.step(connection, "LEASE_ENDED");
+      else nextMs = Math.min(nextMs, deadlineMs);
     }
+    if (nextMs === Number.POSITIVE_INFINITY) this.send({ type: "NO_CLIENT_REMAINS" });
+    else this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextMs - nowMs });
     if (bySession.size === before) return;
     const message = "clients are sent away, because no leader with a quorum confirms their sessions";
-    const data = { count: before - bySession.size, waitedMs: Math.round(nowMs - this.#waitingSinceMs) };
+    const data = { count: before - bySession.size, waitedMs: Math.round(nowMs - this.#waitBeganMs) };
     this.#options.report({ level: "warn", message, data });
   }
 }

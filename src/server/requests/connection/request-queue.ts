@@ -1,6 +1,11 @@
+import { forwardedWriteMachine } from "../../../../spec/serving/forwarded-write.machine.ts";
 import type { Id } from "../../../../spec/vocabulary.ts";
+import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
+
+export const writeTable = compileTable(forwardedWriteMachine);
+const RECEIVED = writeTable.initial;
+const SYNCED = writeTable.state("synced");
 
 const SLAB_BYTES = 65_536;
 /** Up to this length, a loop is faster than a native call. */
@@ -50,16 +55,12 @@ export class PendingRequest {
   charge: number;
   /** Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for all others. */
   work = 0;
-  /** Whether it is a write or a sync, which the ensemble answers. */
-  submitted = false;
-  /** Whether it was sent to a leader. It is a write then, or a sync. */
-  forwarded = false;
+  /** State in the forwarded-write chart. */
+  state = RECEIVED;
   /** ErrorCode of the answer, if the request is not executed; otherwise OK. */
   refusal: number = ErrorCode.OK;
   /** The client's identities at the time of the request. */
   authInfo: readonly Id[] = NOBODY;
-  /** Whether it is a sync that the ensemble has answered. */
-  completed = false;
   next: PendingRequest | null = null;
 
   constructor(xid: number, op: number, receivedMs: number, bytes: Buffer = NOTHING, start = 0, end = 0) {
@@ -84,7 +85,7 @@ export class PendingRequest {
  * Whether this server can answer the request now: it was never submitted to the ensemble, or the ensemble has answered.
  */
 export function isRunnable(request: PendingRequest | null): boolean {
-  return request !== null && (!request.submitted || request.completed);
+  return request !== null && (request.state === RECEIVED || request.state === SYNCED);
 }
 
 /**
@@ -126,7 +127,7 @@ export class RequestQueue {
   /** Whether a leader may have one of these writes. */
   get hasForwardedWrite(): boolean {
     for (let request = this.head; request !== null; request = request.next)
-      if (request.forwarded && request.op !== OpCode.sync) return true;
+      if (writeTable.next(request.state, writeTable.events.COMMITTED) !== UNEXPECTED) return true;
     return false;
   }
 

@@ -239,6 +239,7 @@ export class SessionOpening {
     connection.decoder.limit = this.#options.config.juteMaxBuffer;
     this.#connections.bySession.set(sessionId, connection);
     this.#connections.step(connection, "SESSION_REQUESTED");
+    this.#leases.send({ type: "SESSION_REQUESTED" });
   }
 
   #readOnlyByte({ sendsReadOnly }: ClientConnection): ReadOnlyByte {

@@ -211,7 +211,7 @@ export class Scheduler {
 
   /** The request leaves its connection's queue. */
   dequeued(request: PendingRequest): void {
-    if (request.submitted && isCostly(request)) this.#costlyWrites--;
+    if (isCostly(request) && kindOf(request.op) === RequestKind.write) this.#costlyWrites--;
   }
 
   get #isFull(): boolean {

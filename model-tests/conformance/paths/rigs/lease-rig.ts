@@ -1,0 +1,194 @@
+/** The lease-renewal chart in a real ClientService, where its state is an integer. The rig is the leader and the clock. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import { type LeaseEvent, leaseRenewalMachine } from "../../../../spec/serving/lease-renewal.machine.ts";
+import { compileTable, UNEXPECTED } from "../../../../src/common/charts/compiled-table.ts";
+import type { ClientConnection } from "../../../../src/server/requests/connection/client-connection.ts";
+import { isServed } from "../../../../src/server/requests/connection/connection-table.ts";
+import { connectFrame, request } from "../../../../src/testing/support/raw-client.ts";
+import { ping } from "../../../../src/testing/support/raw-requests.ts";
+import { CONFIG, chartsWithoutTimers, StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+const table = compileTable(leaseRenewalMachine, { runsTimers: true });
+const NEVER = Number.POSITIVE_INFINITY;
+/** By how much a client may outstay its deadline. */
+const LATE_MS = 50;
+const PAYLOADS: Readonly<Record<string, object>> = {
+  TURN_ENDED: { minTimeoutMs: CONFIG.minSessionTimeoutMs },
+  CLIENTS_REMAIN: { nextDeadlineInMs: 1000 },
+};
+
+export const leaseAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).map((type) => ({ type, ...PAYLOADS[type] }));
+
+export class LeaseRig extends RecordingRig {
+  readonly timers = "leases";
+  readonly #server: StandaloneServer;
+  #timer: { readonly id: string; readonly atMs: number } | null = null;
+  /** Since when the server has had no leader or no confirmation. */
+  #waitsSinceMs = NEVER;
+  /** The clients of the unconfirmed report, and when they were heard. */
+  #report: (readonly [ClientConnection, number])[] | null = null;
+
+  constructor() {
+    super();
+    const charts = Object.assign(chartsWithoutTimers(), {
+      timer: (_: string, ms: number | null) => this.#setTimer(ms),
+    });
+    this.#server = Object.assign(new StandaloneServer({}, null, charts, false), {
+      renew: (sessions: readonly ClientConnection[]) => this.#reported(sessions),
+    });
+    const { leases } = this.#server.service;
+    const send = leases.send.bind(leases);
+    leases.send = (event) => {
+      const next = table.next(leases.state, table.events[event.type]);
+      if (next !== UNEXPECTED) this.steps.push({ event, to: table.states[next]! });
+      send(event);
+    };
+  }
+
+  get #nowMs(): number {
+    return this.#server.time.ms;
+  }
+
+  get #clients(): ClientConnection[] {
+    return [...this.#server.service.connections()].filter(({ state }) => isServed[state]);
+  }
+
+  get #isChecking(): boolean {
+    return table.states[this.#server.service.leases.state]!.endsWith(".checking");
+  }
+
+  mood(): string {
+    return `${this.#clients.length > 0}`;
+  }
+
+  cause(event: EventObject, chart: Reference): string | null {
+    const reason = this.#cause(event as LeaseEvent);
+    this.#checkDeadlines();
+    if (reason !== null || chart.hot(event.type) !== undefined) return reason;
+    const isResult = event.type.includes("_REMAIN");
+    return isResult && this.steps.at(-1)?.event.type !== event.type ? "the check has the other result" : null;
+  }
+
+  #cause({ type }: LeaseEvent): string | null {
+    const server = this.#server;
+    const { service } = server;
+    switch (type) {
+      case "LEADER_FOUND":
+      case "STARTED_ALONE":
+        server.mode = type === "LEADER_FOUND" ? "follower" : "standalone";
+        this.#waitsSinceMs = NEVER;
+        this.#report = null;
+        service.open(server);
+        if (this.#clients.length > 0) return null;
+        this.#connect(6000);
+        // Until its lease is renewed, this client's deadline depends on when the wait for the leader begins.
+        server.time.ms += 2500;
+        return null;
+      case "ROLE_ENDED":
+        server.mode = "follower";
+        this.#waitsSinceMs = Math.min(this.#waitsSinceMs, this.#nowMs);
+        service.suspend(1000);
+        return null;
+      case "SESSION_REQUESTED":
+        return this.#connect(CONFIG.minSessionTimeoutMs);
+      case "CLIENT_HEARD":
+      case "REPORT_DUE": {
+        const [client] = this.#clients;
+        if (client === undefined) return "there is no client";
+        server.time.ms += 100;
+        service.data(client.socket, request(-2, ...ping), []);
+        if (type === "REPORT_DUE") service.leases.tick();
+        if ((client.leaseFromMs === this.#nowMs) !== (server.mode === "standalone"))
+          this.outputs.push(
+            `wrong a ${server.mode} ${server.mode === "standalone" ? "does not renew" : "renews"} a lease`,
+          );
+        return null;
+      }
+      case "REPORT_CONFIRMED":
+        return this.#confirm();
+      case "NO_CLIENT_REMAINS":
+        server.time.ms += 3000;
+        return this.#endTurn();
+      case "TURN_ENDED":
+      case "CLIENTS_REMAIN":
+        return this.#endTurn();
+      default:
+        server.time.ms = Math.max(this.#nowMs, this.#timer?.atMs ?? 0);
+        this.#timer = null;
+        service.leases.fire();
+        return null;
+    }
+  }
+
+  /** Unlike `StandaloneServer.connect`, this does not end the turn. */
+  #connect(timeOut: number): null {
+    this.#server.service.data(this.#server.accept().socket, connectFrame({ timeOut }), []);
+    return null;
+  }
+
+  #reported(sessions: readonly ClientConnection[]): void {
+    this.outputs.push("leader gets a report");
+    if (this.#report !== null) this.outputs.push("wrong two reports are unconfirmed");
+    this.#report = sessions.map((client) => [client, client.heardMs]);
+    this.#waitsSinceMs = this.#nowMs;
+  }
+
+  #confirm(): string | null {
+    if (this.#report === null) this.outputs.push("wrong the chart expects a confirmation of nothing");
+    const alive = this.#report?.filter(([client]) => this.#nowMs < client.leaseFromMs + client.timeoutMs) ?? [];
+    this.#report = null;
+    this.#waitsSinceMs = NEVER;
+    this.#server.service.renewed();
+    if (alive.some(([client, heardMs]) => client.leaseFromMs !== heardMs))
+      this.outputs.push("wrong a lease is not extended");
+    return null;
+  }
+
+  #endTurn(): null {
+    const before = this.#clients;
+    this.#server.endTurn();
+    if (this.#isChecking) this.outputs.push("wrong the clients are checked in every turn");
+    const after = this.#clients;
+    for (const client of before) {
+      const isDue = this.#deadlineOf(client) <= this.#nowMs;
+      const hasSession = this.#nowMs < client.leaseFromMs + client.timeoutMs;
+      if (!after.includes(client) && !isDue && hasSession) this.outputs.push("wrong a client is sent away early");
+    }
+    return null;
+  }
+
+  /** Decision 9: after half of the timeout, if the leader has not answered for a sixth of it. */
+  #deadlineOf({ leaseFromMs, timeoutMs }: ClientConnection): number {
+    return Math.max(leaseFromMs + timeoutMs / 2, this.#waitsSinceMs + timeoutMs / 6);
+  }
+
+  /** Whatever the chart says, a client with a deadline needs a check that comes in time. */
+  #checkDeadlines(): void {
+    if (this.#isChecking) return;
+    const deadlineMs = Math.max(this.#nowMs, Math.min(...this.#clients.map((client) => this.#deadlineOf(client))));
+    if ((this.#timer?.atMs ?? NEVER) > deadlineMs + LATE_MS) this.outputs.push("wrong no timer precedes a deadline");
+  }
+
+  /** The host has one timer for the chart, so setting it clears the last one. */
+  #setTimer(delayMs: number | null): void {
+    if (this.#timer !== null) this.outputs.push(`timer leases:${this.#timer.id} off`);
+    const id = table.timers[this.#server.service.leases.state]?.eventType ?? "";
+    this.#timer = delayMs === null ? null : { id, atMs: this.#nowMs + delayMs };
+    if (delayMs !== null) this.outputs.push(`timer leases:${id} ${delayMs}`);
+  }
+
+  expected({ type }: ChartEffect): readonly string[] {
+    return type === "report.send" ? ["leader gets a report"] : [];
+  }
+
+  override mayFollow({ type }: EventObject): boolean {
+    return ["REPORT_DUE", "TURN_ENDED", "CLIENTS_REMAIN", "NO_CLIENT_REMAINS"].includes(type);
+  }
+
+  override payloadIsOpen(type: string): boolean {
+    return type === "CLIENTS_REMAIN";
+  }
+}

@@ -1,0 +1,134 @@
+/** The forwarded-write chart in a real ClientService, where the state of a request is an integer. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { ForwardedWriteEvent } from "../../../../spec/serving/forwarded-write.machine.ts";
+import { writeTable } from "../../../../src/server/requests/connection/request-queue.ts";
+import { setData, sync } from "../../../../src/testing/support/raw-requests.ts";
+import { type StandaloneClient, StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig } from "../replay.ts";
+
+/** What the server has when the request arrives. */
+export type WriteVariant = "a leader" | "no leader" | "a read-only role";
+
+export const writeAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).map((type) => ({ type }));
+
+export class WriteRig extends RecordingRig {
+  readonly timers = null;
+  readonly #server = new StandaloneServer({}, null, undefined, false);
+  readonly #variant: WriteVariant;
+  readonly #client: StandaloneClient;
+  #epoch = 1;
+  #hasLeader = true;
+  #isWrite = false;
+  #isAnswered = false;
+  /** Gives the request to the leader that got it last, which then answers it. */
+  #execute: (() => void) | null = null;
+  #submittedInEpoch = false;
+  #submittedInRole = false;
+
+  constructor(variant: WriteVariant) {
+    super();
+    this.#variant = variant;
+    const server = this.#server;
+    server.mode = "follower";
+    if (variant === "a read-only role") server.service.openReadOnly(server.serverId);
+    else server.service.open(server, this.#epoch);
+    this.#client = server.accept();
+    this.#client.connect({ readOnly: true });
+    for (const name of ["submit", "sync"] as const) {
+      const original = server[name].bind(server);
+      server[name] = (request) => this.#submitted(() => original(request));
+    }
+    if (variant === "no leader") this.#cause({ type: "LEADER_LOST" });
+  }
+
+  cause(event: EventObject): string | null {
+    // An integer does not report its steps, but each step asks the table for its effects.
+    const { effects } = writeTable;
+    writeTable.effects = (from, column) => {
+      const type = Object.keys(writeTable.events)[column]!;
+      this.steps.push({ event: { type }, to: writeTable.states[writeTable.next(from, column)]! });
+      return effects.call(writeTable, from, column);
+    };
+    try {
+      const reason = this.#cause(event as ForwardedWriteEvent);
+      this.#server.endTurn();
+      if (reason === null) this.#observe(event);
+      return reason;
+    } finally {
+      writeTable.effects = effects;
+    }
+  }
+
+  #cause({ type }: ForwardedWriteEvent): string | null {
+    const { service } = this.#server;
+    switch (type) {
+      case "WRITE_QUEUED":
+      case "SYNC_QUEUED":
+        this.#isWrite = type === "WRITE_QUEUED";
+        this.#client.pipeline([this.#isWrite ? setData("/", "x") : sync("/")]);
+        return null;
+      case "LEADER_PRESENT":
+      case "ANSWERED_HERE":
+        return "it comes together with the request, or not at all";
+      case "LEADER_LOST":
+        this.#hasLeader = false;
+        service.suspend(1000);
+        return null;
+      case "EPOCH_CHANGED":
+      case "EPOCH_CONTINUED":
+        this.#hasLeader = true;
+        this.#submittedInRole = false;
+        this.#submittedInEpoch &&= type === "EPOCH_CONTINUED";
+        service.open(this.#server, type === "EPOCH_CHANGED" ? ++this.#epoch : this.#epoch);
+        return null;
+      case "COMMITTED":
+      case "SYNCED":
+        this.#execute?.();
+        // Output is held while the history of the next leader arrives.
+        if (!this.#hasLeader) service.open(this.#server, ++this.#epoch);
+        return null;
+      case "CONNECTION_ENDED":
+        this.#client.hangUp();
+        return null;
+    }
+  }
+
+  #submitted(execute: () => void): void {
+    this.outputs.push("leader gets the request");
+    if (this.#isWrite && this.#submittedInEpoch) this.outputs.push("wrong a write is submitted twice in one epoch");
+    this.#submittedInEpoch = true;
+    this.#submittedInRole = true;
+    this.#execute = execute;
+  }
+
+  /** Besides what the client sees, this reports what no version of the chart may do. */
+  #observe({ type }: EventObject): void {
+    const client = this.#client;
+    for (const _ of client.replies()) {
+      this.#isAnswered = true;
+      this.outputs.push("client gets a reply");
+    }
+    if (client.closed && type !== "CONNECTION_ENDED") this.outputs.push("client is disconnected");
+    if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole)
+      this.outputs.push("wrong the request waits for nobody");
+    const mayCommit = this.#isWrite && this.#submittedInEpoch && !this.#isAnswered;
+    // The start of a role ends the wait for orphans.
+    if (type !== "EPOCH_CONTINUED" && this.#server.service.answered === mayCommit)
+      this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
+  }
+
+  expected({ type }: ChartEffect): readonly string[] {
+    if (type === "connection.end") return ["client is disconnected"];
+    return type === "request.submit" && this.#variant !== "a read-only role" ? ["leader gets the request"] : [];
+  }
+
+  expectedOf({ type }: EventObject): readonly string[] {
+    return ["COMMITTED", "SYNCED", "ANSWERED_HERE"].includes(type) ? ["client gets a reply"] : [];
+  }
+
+  override mayFollow({ type }: EventObject): boolean {
+    return ["LEADER_PRESENT", "ANSWERED_HERE", "CONNECTION_ENDED"].includes(type);
+  }
+}

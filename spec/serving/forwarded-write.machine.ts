@@ -1,0 +1,112 @@
+/**
+ * A write or a sync on the server of its client, while leaders come and go (decision 9). Diagram: forwarded-write.
+ *
+ * Compiled to one integer per request. An event that a state does not list does not concern that request. Difference
+ * from Apache ZooKeeper, which closes every connection when a role ends: here a write outlives its leader.
+ */
+import { setup } from "xstate";
+import { chartActions } from "../chart-actions.ts";
+
+export type ForwardedWriteEvent =
+  /** The request has its place in the order of its session. */
+  | { readonly type: "WRITE_QUEUED" }
+  | { readonly type: "SYNC_QUEUED" }
+  /** Follows at once if this server has a leader. */
+  | { readonly type: "LEADER_PRESENT" }
+  /** The role has ended, or is about to end. */
+  | { readonly type: "LEADER_LOST" }
+  /** A role has started in a later epoch, whose complete history is applied here. */
+  | { readonly type: "EPOCH_CHANGED" }
+  /** A role has started in the same epoch: only the link had broken, or an observer has another master. */
+  | { readonly type: "EPOCH_CONTINUED" }
+  /** A txn with the request's session and number was applied. */
+  | { readonly type: "COMMITTED" }
+  /** This server has applied everything that the leader had proposed before it got the sync. */
+  | { readonly type: "SYNCED" }
+  /** No txn is needed: the server is read-only, or the request closes a local session. */
+  | { readonly type: "ANSWERED_HERE" }
+  | { readonly type: "CONNECTION_ENDED" };
+
+export type ForwardedWriteEffect =
+  /** Sends the request to the leader. */
+  | { readonly type: "request.submit" }
+  /** Closes the connection, which tells the client that the outcome is unknown. */
+  | { readonly type: "connection.end" }
+  /** Remembers the write's number until its txn is applied or the next role starts. */
+  | { readonly type: "orphan.remember" };
+
+const writeSetup = setup({
+  types: { events: {} as ForwardedWriteEvent },
+  actions: chartActions<ForwardedWriteEffect>(),
+});
+
+const effect = (type: ForwardedWriteEffect["type"]) => ({ type: "effect", params: { type } }) as const;
+const submit = { target: "submitted", actions: effect("request.submit") } as const;
+
+const write = writeSetup.createStateConfig({
+  description: "A write takes effect at most once.",
+  initial: "waiting",
+  states: {
+    waiting: {
+      description: "No leader has had the write.",
+      on: { LEADER_PRESENT: submit, EPOCH_CHANGED: submit, EPOCH_CONTINUED: submit, CONNECTION_ENDED: "#dropped" },
+    },
+    submitted: {
+      description: "The write was sent to the present leader.",
+      on: { COMMITTED: "#answered", ANSWERED_HERE: "#answered", LEADER_LOST: "inDoubt", CONNECTION_ENDED: "#orphaned" },
+    },
+    inDoubt: {
+      description: "The last leader may have proposed the write. If so, the next leader's history may answer it.",
+      on: {
+        COMMITTED: "#answered",
+        EPOCH_CHANGED: { ...submit, description: "The history does not have the write, and never will." },
+        EPOCH_CONTINUED: { target: "givenUp", description: "The leader may still have the write." },
+        CONNECTION_ENDED: "#orphaned",
+      },
+    },
+    givenUp: {
+      description: "This server cannot know the outcome. No later request of the connection is submitted.",
+      entry: effect("connection.end"),
+      on: { CONNECTION_ENDED: "#orphaned" },
+    },
+  },
+});
+
+const sync = writeSetup.createStateConfig({
+  description: "A sync changes nothing, so it may always be repeated.",
+  initial: "waiting",
+  on: { CONNECTION_ENDED: "#dropped" },
+  states: {
+    waiting: {
+      description: "No leader will answer the sync.",
+      on: { LEADER_PRESENT: submit, EPOCH_CHANGED: submit, EPOCH_CONTINUED: submit },
+    },
+    submitted: {
+      description: "The sync was sent to the present leader.",
+      on: { SYNCED: "#synced", ANSWERED_HERE: "#answered", LEADER_LOST: "waiting" },
+    },
+  },
+});
+
+export const forwardedWriteMachine = writeSetup.createMachine({
+  id: "forwarded-write",
+  initial: "received",
+  states: {
+    received: {
+      description: "The ensemble has no part in the request so far. Reads and refused requests remain here.",
+      on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync" },
+    },
+    write,
+    sync,
+    answered: { id: "answered", type: "final", description: "The reply is written." },
+    synced: { id: "synced", type: "final", description: "This server answers the sync in its turn, like a read." },
+    dropped: { id: "dropped", type: "final", description: "The request has no effect, and nobody waits for it." },
+    orphaned: {
+      id: "orphaned",
+      type: "final",
+      description:
+        "The write may still be committed. Its txn must not answer a request of the session's next connection.",
+      entry: effect("orphan.remember"),
+    },
+  },
+});
