@@ -44,6 +44,8 @@ export class LeaseRig extends RecordingRig {
     leases.send = (event) => {
       const next = table.next(leases.state, table.events[event.type]);
       if (next !== UNEXPECTED) this.steps.push({ event, to: table.states[next]! });
+      if (event.type === "CLIENTS_REMAIN" && event.nextDeadlineInMs !== this.#nextDeadlineMs - this.#nowMs)
+        this.outputs.push("wrong the next check is not at the next deadline");
       send(event);
     };
   }
@@ -54,6 +56,10 @@ export class LeaseRig extends RecordingRig {
 
   get #clients(): ClientConnection[] {
     return [...this.#server.service.connections()].filter(({ state }) => isServed[state]);
+  }
+
+  get #nextDeadlineMs(): number {
+    return Math.min(...this.#clients.map((client) => this.#deadlineOf(client)));
   }
 
   get #isChecking(): boolean {
@@ -168,7 +174,7 @@ export class LeaseRig extends RecordingRig {
   /** Whatever the chart says, a client with a deadline needs a check that comes in time. */
   #checkDeadlines(): void {
     if (this.#isChecking) return;
-    const deadlineMs = Math.max(this.#nowMs, Math.min(...this.#clients.map((client) => this.#deadlineOf(client))));
+    const deadlineMs = Math.max(this.#nowMs, this.#nextDeadlineMs);
     if ((this.#timer?.atMs ?? NEVER) > deadlineMs + LATE_MS) this.outputs.push("wrong no timer precedes a deadline");
   }
 
