@@ -100,8 +100,8 @@ export interface Disks {
   /** The servers whose disks can be filled. */
   readonly small: readonly Machine[];
   fill(server: Machine): Lift;
-  /** Kills the server, and undoes a random part of what it has not synced. Returns a sentence about the loss. */
-  cutPower(server: Machine, random: Random): Promise<string>;
+  /** Kills the server, and undoes a random part of what it has not synced. Returns a sentence about the loss, if known. */
+  cutPower(server: Machine, random: Random): Promise<string | null>;
   files(server: Machine): DataFiles;
 }
 

@@ -13,7 +13,7 @@ async function powerFailure(context: NemesisContext, members: readonly Machine[]
       for (const member of members) member.heldDown = true;
       const { disks } = context.cluster;
       const losses = await Promise.all(members.map((member) => disks.cutPower(member, context.random)));
-      for (const [at, { id }] of members.entries()) context.point([id], losses[at]!);
+      for (const [at, { id }] of members.entries()) if (losses[at] !== null) context.point([id], losses[at]!);
     },
     during: () => context.hold(holdMs),
     heal: () => startAll(members),

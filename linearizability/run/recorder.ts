@@ -26,11 +26,12 @@ export interface Counts {
   info: number;
   events: number;
   expired: number;
+  faults: number;
 }
 
 export class Recorder {
   readonly tally = new Tally();
-  readonly counts: Counts = { invoked: 0, ok: 0, fail: 0, info: 0, events: 0, expired: 0 };
+  readonly counts: Counts = { invoked: 0, ok: 0, fail: 0, info: 0, events: 0, expired: 0, faults: 0 };
   readonly #time: Time;
   readonly #startedMs: number;
   #slots: Slot[] = [];
@@ -111,6 +112,9 @@ export class Recorder {
         break;
       case "event":
         this.counts.events++;
+        break;
+      case "fault":
+        if (line.action === "inject" || line.action === "point") this.counts.faults++;
         break;
       case "conn":
         if (line.state === "expired") this.counts.expired++;

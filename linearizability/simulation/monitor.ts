@@ -25,6 +25,7 @@ export class Monitor {
   readonly ghost: CommitGhost;
   /** By process: the time on its own clock at which it last stopped serving. */
   readonly #lostLeaderMs = new WeakMap<Server, number>();
+  #isStopped = false;
 
   constructor(voters: readonly number[]) {
     this.ghost = new CommitGhost(voters, (txn) => {
@@ -37,17 +38,21 @@ export class Monitor {
 
   /** To be called for each new process. */
   started(server: Server): void {
-    if (!server.config.standalone) this.ghost.watch(server);
+    if (!server.config.standalone && !this.#isStopped) this.ghost.watch(server);
   }
 
-  diskAnswered(server: Server): void {
-    this.ghost.stepped(server);
+  /** The history that was watched so far has ended, as by a restore. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  stepped(server: Server): void {
+    if (!this.#isStopped) this.ghost.stepped(server);
   }
 
   /** `nowMs`: the server's monotonic clock. */
   turnEnded(server: Server, nowMs: number): void {
     const { peer } = server.member;
-    this.ghost.stepped(server);
     if (server.view.mode() !== null || peer.context.kind === "observer") return void this.#lostLeaderMs.delete(server);
     const sinceMs = this.#lostLeaderMs.get(server) ?? nowMs;
     this.#lostLeaderMs.set(server, sinceMs);

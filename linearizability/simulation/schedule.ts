@@ -24,7 +24,7 @@ export const FEATURES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** These charts take their steps outside the server's trace, so that no fault can be aimed at their states. */
-const UNTRACED = ["login", "session", "server-connection", "client-connection"];
+const UNTRACED = ["login", "session", "server-connection", "client-connection", "forwarded-write", "lease-renewal"];
 
 /** Without the states that a chart only passes through within a step. */
 function leavesOf({ states, always, path }: AnyStateNode): string[] {
@@ -61,6 +61,8 @@ export const Schedule = S.Struct({
   strikes: S.Array(Strike),
   /** After the strikes, this fault hits as many servers as a quorum can spare, and stays. */
   lasting: S.NullOr(oneOf(AIMABLE)),
+  /** Whether a backup follows the run, from which all servers are restored at the end. */
+  restores: S.Boolean,
   workloads: S.Array(oneOf(WORKLOADS.map(({ name }) => name))),
   features: S.Array(oneOf(Object.keys(FEATURES))),
   /** Duration of the load with strikes. */
@@ -82,14 +84,14 @@ export const Schedule = S.Struct({
 });
 export type Schedule = typeof Schedule.Type;
 
-/** Mean time between two strikes, and the time for which the longest of them lasts. */
+/** Mean time between two timed strikes, the time for which the longest lasts, and their number. */
 const PACES = [
-  { everyMs: 60, longestMs: 100 },
-  { everyMs: 150, longestMs: 500 },
-  { everyMs: 500, longestMs: 4000 },
-  { everyMs: 1500, longestMs: 12_000 },
+  { everyMs: 20, longestMs: 20, count: 200 },
+  { everyMs: 60, longestMs: 100, count: 80 },
+  { everyMs: 150, longestMs: 500, count: 50 },
+  { everyMs: 500, longestMs: 4000, count: 30 },
+  { everyMs: 1500, longestMs: 12_000, count: 20 },
 ] as const;
-const STRIKES = 40;
 /** These add many clients, so they are in few schedules. */
 const COSTLY = ["connection-storm", "slow-readers"];
 
@@ -112,12 +114,14 @@ export function scheduleOf(seed: number): Schedule {
     aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
   });
   const { pace, nemeses, costly, upheaval, aimed } = draw(swarm, ~seed);
-  const faultMs = pace.everyMs * STRIKES;
+  const faultMs = pace.everyMs * pace.count;
   const timing = {
     atMs: fc.nat(faultMs),
     holdMs: fc.oneof(fc.nat(pace.longestMs / 10), fc.nat(pace.longestMs)),
     seed: fc.nat(),
   };
+  // An election takes a dozen delays, and must often fit between two strikes.
+  const delays = fc.constantFrom(...[0.2, 1, 1, 5, 25].filter((ms) => ms <= pace.everyMs / 20));
   const timed = (...some: string[]) => fc.record({ ...timing, nemesis: fc.constantFrom(...some) });
   const when = fc.record({
     state: fc.constantFrom(...STATES),
@@ -130,22 +134,23 @@ export function scheduleOf(seed: number): Schedule {
     fc.record({ ...timing, nemesis: fc.constantFrom(...aimed), when }),
   );
   const schedule = fc.record({
-    strikes: fc.array(strike, { minLength: STRIKES, maxLength: 3 * STRIKES, size: "max" }),
+    strikes: fc.array(strike, { minLength: pace.count, maxLength: 2 * pace.count, size: "max" }),
     lasting: fc.constantFrom(null, ...AIMABLE),
     workloads: fc.subarray(
       WORKLOADS.map(({ name }) => name),
       { minLength: 1, maxLength: 3 },
     ),
+    restores: fc.constantFrom(false, false, false, false, true),
     features: fc.subarray(Object.keys(FEATURES), { maxLength: 5 }),
     faultMs: fc.constant(faultMs),
     observers: fc.constantFrom(0, 0, 0, 1, 2),
     voters: fc.constantFrom(3, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1),
-    load: fc.constantFrom(...[1, 2, 5].map((factor) => Math.min(1, (factor * 20) / pace.everyMs))),
+    load: fc.constantFrom(...[1, 2, 5].map((factor) => (factor * 400) / faultMs)),
     tickTimeMs: fc.constantFrom(100, 200, 500, 2000),
     syncLimitTicks: fc.constantFrom(5, 10),
     sessionMs: fc.constantFrom(1500, 3000, 10_000),
-    networkMs: fc.constantFrom(1, 1, 0.2, 5, 25),
-    diskMs: fc.constantFrom(1, 1, 0.2, 5, 30),
+    networkMs: delays,
+    diskMs: delays,
     checksTraces: fc.constantFrom(false, false, false, false, true),
   });
   const drawn = draw(schedule, seed);
@@ -169,6 +174,6 @@ export function describeSchedule(schedule: Schedule): string[] {
   return [
     `${voters} voters, ${observers} observers; ${settings.join(", ")}; workloads: ${workloads.join(", ")}`,
     ...steps,
-    `${String(schedule.faultMs).padStart(6)} ms  the faults end${end}`,
+    `${String(schedule.faultMs).padStart(6)} ms  the faults end${end}${schedule.restores ? "; then a backup is restored" : ""}`,
   ];
 }

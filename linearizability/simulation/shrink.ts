@@ -39,6 +39,7 @@ export async function shrink(schedule: Schedule, outcome: Outcome, withinMs: num
   for (let before = ""; before !== JSON.stringify(smallest) && performance.now() < untilMs; ) {
     before = JSON.stringify(smallest);
     await reduce("lasting", fc.constantFrom(null, smallest.lasting));
+    await reduce("restores", fc.boolean());
     // Whole kinds of faults go first.
     for (const kind of new Set(smallest.strikes.map(({ nemesis }) => nemesis)))
       await passes({ strikes: smallest.strikes.filter(({ nemesis }) => nemesis !== kind) });

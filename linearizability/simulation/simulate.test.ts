@@ -13,7 +13,7 @@ const REGRESSIONS = inCheckout("linearizability/simulation/regressions");
 const CALM: Schedule = {
   ...{ strikes: [], lasting: null, workloads: ["register"], features: [], faultMs: 1500, voters: 3, observers: 0 },
   ...{ load: 0.2, tickTimeMs: 200, syncLimitTicks: 5, sessionMs: 3000, networkMs: 1, diskMs: 1 },
-  ...{ checksTraces: true, seed: 1 },
+  ...{ restores: false, checksTraces: true, seed: 1 },
 };
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])("npm run simulate -- --seed %i", async (seed) => {

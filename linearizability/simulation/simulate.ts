@@ -20,6 +20,7 @@ import { runPhases } from "../run/phases.ts";
 import { Recorder } from "../run/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
+import { Disaster } from "./disaster.ts";
 import type { Failure } from "./monitor.ts";
 import { lackOfProgress, NOT_SURVIVED_YET, whoWaits } from "./progress.ts";
 import { FEATURES, type Schedule, type Strike } from "./schedule.ts";
@@ -116,18 +117,14 @@ class Simulation {
     const { monitor } = this.#cluster;
     const time = this.#time;
     let hasEnded = false;
-    const crashed = (error: unknown) => monitor.fail("NoComplaint", (error as Error).stack ?? String(error));
     void this.#run()
-      .catch(crashed)
+      .catch(this.#crashed)
       .finally(() => {
         hasEnded = true;
       });
     const isOver = () => hasEnded || monitor.failures.length > 0;
-    if (!(await time.runUntil(isOver, this.#schedule.faultMs + LONGEST_END_MS).catch(crashed)) && !isOver())
+    if (!(await time.runUntil(isOver, this.#schedule.faultMs + LONGEST_END_MS).catch(this.#crashed)) && !isOver())
       monitor.fail("Progress", `The run does not end. ${whoWaits(this.#cluster)}`);
-    const lines = this.#recorder.take();
-    monitor.finish();
-    if (monitor.failures.length === 0) this.#judge(lines);
     const { counts, tally } = this.#recorder;
     return {
       failures: monitor.failures,
@@ -137,7 +134,7 @@ class Simulation {
       counts: {
         steps: time.steps,
         operations: counts.invoked,
-        faults: lines.filter((line) => line.kind === "fault" && line.action !== "heal").length,
+        faults: counts.faults,
         leaderChanges: tally.leaderChanges,
         simulatedMs: time.nowMs(),
       },
@@ -146,9 +143,13 @@ class Simulation {
 
   async #run(): Promise<void> {
     const cluster = this.#cluster;
-    const { seed } = this.#schedule;
+    const { seed, restores, faultMs } = this.#schedule;
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
     for (const server of cluster.servers) server.start();
+    // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has lost its history.
+    const canRestore =
+      cluster.voters.length > 1 && !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
+    const disaster = restores && canRestore ? new Disaster(cluster, Random.of(seed, "disaster")) : null;
     const findings = await runPhases({
       ...this.#schedule,
       cluster,
@@ -160,12 +161,17 @@ class Simulation {
       signal: new AbortController().signal,
       say: (text) => this.#tell(text),
       faults: async (context) => {
+        void disaster?.keepBackup(faultMs / 20, context.signal).catch(this.#crashed);
         await this.#strikeAll(context);
         await this.#requireProgress(context);
       },
     });
     for (const finding of findings) cluster.monitor.fail("Progress", `${finding} ${whoWaits(cluster)}`);
     this.#recorder.end();
+    cluster.monitor.finish();
+    if (cluster.monitor.failures.length === 0) this.#judge(this.#recorder.take());
+    const objection = cluster.monitor.failures.length === 0 ? await disaster?.strike() : null;
+    if (objection) cluster.monitor.fail("RestoreBeginsAnew", objection);
   }
 
   async #strikeAll(context: WorkloadContext): Promise<void> {
@@ -212,8 +218,7 @@ class Simulation {
     });
     await nemesis.strike(context, strike.holdMs).catch((error: Error) => {
       // A nemesis may give up, for example if no leader appears. A failed assertion is something else.
-      if (error.name !== "Error" && !(error instanceof ZooKeeperError))
-        cluster.monitor.fail("NoComplaint", `${error.stack}`);
+      if (error.name !== "Error" && !(error instanceof ZooKeeperError)) this.#crashed(error);
       this.#tell(`${nemesis.name} did not come about: ${error.message}`);
     });
     leave();
@@ -262,6 +267,9 @@ class Simulation {
     const { violation } = checkTraces(this.#options.traces!.sources());
     if (violation !== null) monitor.fail("T1 traces follow the charts", formatViolation(violation));
   }
+
+  readonly #crashed = (error: unknown): void =>
+    this.#cluster.monitor.fail("NoComplaint", (error as Error).stack ?? String(error));
 
   #tell(text: string): void {
     this.#options.tell?.(`${(this.#time.nowMs() / 1000).toFixed(4).padStart(9)} s  ${text}`);

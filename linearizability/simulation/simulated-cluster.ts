@@ -83,7 +83,7 @@ export class SimulatedCluster implements Testbed {
       files: (server: SimulatedMachine) => server.files,
       cutPower: async (server: SimulatedMachine) => {
         server.cutPower();
-        return `server ${server.id} loses a part of what it has not synced`;
+        return null;
       },
     };
   }

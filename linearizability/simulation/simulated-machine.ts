@@ -84,8 +84,8 @@ export class SimulatedMachine implements Machine {
         options.reported(this, report);
       },
       observed: ({ server }, { type }, effects) => {
-        if (type === "DISK_DONE") monitor.diskAnswered(server!);
-        else if (type === "TURN_ENDED") monitor.turnEnded(server!, nowMs());
+        monitor.stepped(server!);
+        if (type === "TURN_ENDED") monitor.turnEnded(server!, nowMs());
         for (const effect of effects) if (effect.type === "process.exit") this.#exits(effect.reason);
       },
     });
