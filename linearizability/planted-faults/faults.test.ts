@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { edited } from "../../src/testing/support/edited-build.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { PLANTED_FAULTS } from "./faults.ts";
+import { PLANTED_FAULTS, RETURNED_BUGS } from "./faults.ts";
 
 test("the text that each planted fault replaces occurs exactly once in the build", () => {
-  for (const fault of PLANTED_FAULTS) expect(() => edited(fault), fault.name).not.toThrow();
+  for (const fault of [...PLANTED_FAULTS, ...RETURNED_BUGS]) expect(() => edited(fault), fault.name).not.toThrow();
 });
 
 test("the workloads and nemeses of every planted fault exist", () => {

@@ -379,3 +379,22 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     breaks: ["W3 one event per change"],
   },
 ];
+
+const NEW_HISTORY = "src/server/persistence/new-history.js";
+
+/** Bugs that Zoetrope once had, and that only the simulator is asked to find. */
+export const RETURNED_BUGS: readonly (Edit & { readonly name: string })[] = [
+  {
+    name: "a retry of a write overlaps the attempt before it",
+    file: "src/server/persistence/disk-client.js",
+    before: "of this.#toRetry.splice(0))",
+    after: "of this.#withoutRoom)",
+  },
+  { name: "a restore keeps the sessions", file: NEW_HISTORY, before: "database.sessions.clear();", after: "" },
+  {
+    name: "a restore takes the next epoch",
+    file: NEW_HISTORY,
+    before: "const EPOCHS_SKIPPED = 1000;",
+    after: "const EPOCHS_SKIPPED = 1;",
+  },
+];

@@ -2,6 +2,7 @@
  * `npm run tool -- planted-faults`: injects one fault after the other into a copy of the build, and checks that each is
  * reported.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { copyBuildWith } from "../../src/testing/support/edited-build.ts";
 import { checkRun } from "../checker/check-run.ts";
+import { processesLack } from "../cluster/disk/process-disks.ts";
 import { openRun } from "../history/run-folder.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { explain } from "../report/explain.ts";
@@ -53,7 +55,8 @@ async function tried(fault: PlantedFault): Promise<Outcome> {
   const serverBuild = mkdtempSync(join(BUILD, "planted-"));
   const { signal, interrupted } = interruption();
   try {
-    const lacks = NEMESES.find(({ name }) => name === fault.nemesis)?.lacks?.({ kind: "zoetrope", servers: 3 });
+    const needs = NEMESES.find(({ name }) => name === fault.nemesis)?.needs;
+    const lacks = needs && processesLack(needs, "zoetrope");
     if (lacks != null) {
       say(`skipped  ${fault.name}: ${lacks}`);
       return "skipped";

@@ -27,9 +27,12 @@ export interface RunPlan {
 export type Tier = "smoke" | "standard" | "nightly" | "soak";
 
 export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
-  smoke: { about: "one run of 90 seconds at most: 3 servers; registers, pipelines, watches; kill, pause, partition" },
-  standard: { about: "16 runs, 20 minutes: 5 servers; all workloads, each under kill, pause, partition and slow disk" },
-  nightly: { about: "all workloads under every nemesis, a minute each, and under all of them at once: some 2 hours" },
+  smoke: {
+    about:
+      "one run of 100 seconds: 3 servers; registers, pipelines, watches, short sessions; kill, pause, partition, SNAP",
+  },
+  standard: { about: "20 runs, 25 minutes: 5 servers; all workloads, each under kill, pause, partition and slow disk" },
+  nightly: { about: "all workloads under every nemesis, a minute each, and under all of them at once: some 4 hours" },
   soak: { about: "a million operations and more under everything at once, 5 servers: some 90 minutes" },
 };
 
@@ -40,12 +43,13 @@ const GROUPS: readonly (readonly string[])[] = [
   ["register", "set", "queue"],
   ["lock", "election", "bank"],
   ["watch", "pipeline", "sessions"],
+  ["register", "containers", "read-only"],
   ["register", "limits"],
 ];
 /** Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what they need. */
 const ALL = GROUPS.slice(0, -1).flat();
 
-const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader"];
+const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader", "pause-one", "snapshots"];
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
 /** What a tier does not determine. */
@@ -68,7 +72,7 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
   ) => planRun({ ...subject, seed: subject.seed + index, servers, seconds, workloads, nemeses });
   switch (tier) {
     case "smoke":
-      return [plan(0, 3, 52, GROUPS_OF_SMOKE, SMOKE_NEMESES)];
+      return [plan(0, 3, 80, GROUPS_OF_SMOKE, SMOKE_NEMESES)];
     case "standard":
       return GROUPS.flatMap((group, g) =>
         STANDARD_NEMESES.map((nemesis, n) => plan(g * STANDARD_NEMESES.length + n, 5, 50, group, [nemesis])),
@@ -84,7 +88,7 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
   }
 }
 
-const GROUPS_OF_SMOKE = ["register", "pipeline", "watch"];
+const GROUPS_OF_SMOKE = ["register", "pipeline", "watch", "sessions"];
 
 const HOLD_MS = 6500;
 const CALM_MS = 7500;

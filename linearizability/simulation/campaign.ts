@@ -6,6 +6,8 @@ import type { Outcome } from "./simulate.ts";
 
 /** Of so many seeds, an aiming campaign runs the one whose strikes wait for the least seen pairs. */
 const CANDIDATES = 4;
+/** A run takes about a second. */
+const LONGEST_RUN_MS = 300_000;
 
 export interface CampaignOptions {
   readonly from: number;
@@ -34,9 +36,13 @@ export class Campaign {
       while (goesOn && (seeds === undefined ? performance.now() < untilMs : next < from + seeds)) {
         const seed = this.#choose(Array.from({ length: seeds === undefined ? CANDIDATES : 1 }, () => next++));
         worker.postMessage(seed);
-        const [outcome] = (await once(worker, "message").catch((cause: unknown) => {
-          throw new Error(`The run with the seed ${seed} has broken off`, { cause });
-        })) as [Outcome];
+        const [outcome] = (await once(worker, "message", { signal: AbortSignal.timeout(LONGEST_RUN_MS) }).catch(
+          (cause: unknown) => {
+            goesOn = false;
+            void worker.terminate();
+            throw new Error(`The run with the seed ${seed} has broken off, or hangs`, { cause });
+          },
+        )) as [Outcome];
         this.#add(outcome);
         goesOn = ran(seed, outcome) && goesOn;
       }

@@ -39,6 +39,7 @@ const command = commandLine(
   .addOption(new Option("--schedule <file>", "the run of a saved schedule").conflicts([...OF_A_CAMPAIGN, "seed"]))
   .option("--verbose", "shows its faults and the servers' logs, and shrinks nothing")
   .optionsGroup("After a failure:")
+  .option("--no-explain", "only names the seed")
   .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 60)
   .option("--out <dir>", "directory for its folder", "runs");
 
@@ -47,7 +48,8 @@ type Options = OptionsOf<typeof command>;
 async function main(options: Options): Promise<number> {
   const { seed, schedule: file, verbose } = options;
   const failing = seed === undefined && file === undefined ? await campaign(options) : [seed ?? 0];
-  if (failing.length === 0 || options.keepGoing) return failing.length === 0 ? 0 : 1;
+  if (failing.length === 0) return 0;
+  if (seed === undefined && file === undefined && (options.keepGoing || !options.explain)) return 1;
   const schedule = file === undefined ? scheduleOf(failing[0]!) : readJsonFile(Schedule, file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
@@ -55,7 +57,7 @@ async function main(options: Options): Promise<number> {
   if (seed !== undefined || file !== undefined)
     console.log(`${operations} operations, ${faults} faults, ${leaderChanges} leader changes: ${verdictOf(outcome)}`);
   if (outcome.failures.length === 0) return 0;
-  if (!verbose) await explain(schedule, outcome, options);
+  if (!verbose && options.explain) await explain(schedule, outcome, options);
   return 1;
 }
 

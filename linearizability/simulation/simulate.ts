@@ -28,6 +28,8 @@ import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
+/** Without followers, nobody would serve clients, or no log would have the whole history. */
+const NEED_FOLLOWERS = ["the leader serves no clients", "old files are purged"];
 const HEAL_MS = 200;
 /** A run that takes longer than its faults by this time hangs. */
 const LONGEST_END_MS = 600_000;
@@ -102,7 +104,7 @@ class Simulation {
         ...[`tickTime=${tickTimeMs}`, `syncLimit=${syncLimitTicks}`, `initLimit=${2 * syncLimitTicks}`],
         ...["minSessionTimeout=1000", "maxSessionTimeout=30000", "maxClientCnxns=0", "preAllocSize=16"],
         ...needed.map(([key, value]) => `${key}=${value}`),
-        ...features.flatMap((name) => FEATURES[name]!).filter((line) => voters > 2 || line !== "leaderServes=no"),
+        ...features.filter((name) => voters > 2 || !NEED_FOLLOWERS.includes(name)).flatMap((name) => FEATURES[name]!),
       ],
       entered: (server, state) => {
         this.#states.add(state);

@@ -7,6 +7,13 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ["traces", ["model-tests/conformance/traces/main.ts", "check recorded traces against the charts"]],
   ["chart-coverage", ["scripts/chart-coverage/main.ts", "measure which transitions the checks take"]],
   ["fuzz", ["test/fuzz/main.ts", "send requests with hostile sizes, counts and orders"]],
+  [
+    "planted-bugs",
+    [
+      "linearizability/simulation/planted-bugs.ts",
+      "measures how long the simulator needs to find bugs that are planted in the servers",
+    ],
+  ],
   ["planted-faults", ["linearizability/planted-faults/main.ts", "check that faulty servers are detected"]],
   ["bench-clients", ["bench/clients/main.ts", "compare the client with other clients"]],
   ["bench-history", ["bench/comparison/history-main.ts", "show how costs have changed on this machine"]],
