@@ -157,6 +157,22 @@ test("a local session ends if its observer's last master may still have its writ
   expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
 });
 
+test("a local session is not resumed while the leader has its write from before a broken link", async () => {
+  const world = await ensemble(1, "localSessionsEnabled=true");
+  const follower = world.server(1);
+  const old = await dial(world, follower);
+  const sessionId = sessionIn(await old(greeting(0n)));
+  const leader = world.leader()!;
+  for (const server of world.servers) if (server !== follower) world.network.stall(server.name, leader.name, 1500);
+  await old(SET_OLD);
+  world.network.reset(follower.name, leader.name);
+  await world.run(500);
+  const resumed = await dial(world, follower);
+  expect(await resumed(greeting(sessionId))).toEqual([]);
+  await world.run(1500);
+  expect(sessionIn(await resumed())).toBe(sessionId);
+});
+
 test.for([true, false])("a follower keeps its clients only if the last leader recorded moves: %s", async (recorded) => {
   const world = await ensemble(1);
   const follower = world.server(1);

@@ -307,7 +307,7 @@ export class ClientService {
     const connection = this.#connections.bySession.get(sessionId);
     // The client has disconnected, or the session was closed, in the meantime.
     if (connection === undefined || !awaitsSession[connection.state]) return;
-    if (!valid) return this.#openings.refuse(connection);
+    if (!valid && !this.#locals?.has(sessionId)) return this.#openings.refuse(connection);
     this.#options.counters.sessionsRevalidated++;
     this.#confirmed(connection);
   }

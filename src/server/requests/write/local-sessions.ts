@@ -50,7 +50,11 @@ export class LocalSessions implements Upstream {
     return this.#tracker.size;
   }
 
-  /** A new role starts. Requests to the last leader have been executed by now, or never will be. */
+  has(sessionId: SessionId): boolean {
+    return this.#tracker.isLocal(sessionId);
+  }
+
+  /** A new role starts. A session whose upgrade is not committed is local until it is. */
   serve(upstream: Upstream): this {
     this.#upstream = upstream;
     for (const { id } of [...this.#tracker.views()]) {
@@ -74,10 +78,11 @@ export class LocalSessions implements Upstream {
     this.#role.sync(request);
   }
 
+  /** The leader does not know a local session, but its answer comes after all earlier writes of that session. */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const nowMs = this.#options.environment.monotonicMs();
-    if (this.#tracker.isLocal(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs))
-      this.#options.confirmed(sessionId);
+    const lives = this.has(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs);
+    if (lives && this.mode === "read-only") this.#options.confirmed(sessionId);
     else this.#role.revalidate(sessionId, timeoutMs);
   }
 
