@@ -31,6 +31,7 @@ const command = commandLine(
 )
   .argument("[names...]", "checks or families of checks; default: all quick checks")
   .option("--list", "show the names")
+  .option("--except <family>", "leave out the checks of this family")
   .option("--long", "the long checks of the named families too")
   .option("--seconds <n>", "stop a check, incomplete, after this time", atLeast(0))
   .option("--walks <n>", "do random walks instead of a search", integer(1))
@@ -61,7 +62,9 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
     return sound && killed.size === mutants.length ? 0 : 1;
   }
 
-  const checks = CHECKS.filter((check) => isChosen(check, names, options.long === true));
+  const checks = CHECKS.filter(
+    (check) => isChosen(check, names, options.long === true) && familyOf(check) !== options.except,
+  );
   if (checks.length === 0) throw new UsageError(`No check is named ${names.join(" ")}; --list shows the names.`);
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
@@ -161,10 +164,13 @@ function show(model: Model<unknown>, violation: Counterexample, title: string, d
   print(`  written: ${file}.html, ${file}.json`);
 }
 
-function isChosen({ name, length }: Check, names: readonly string[], long: boolean): boolean {
-  if (names.includes(name)) return true;
-  const family = name.split("/", 1)[0] as string;
-  return (names.length === 0 || names.includes(family)) && (long || length === "quick");
+function familyOf({ name }: Check): string {
+  return name.split("/", 1)[0] as string;
+}
+
+function isChosen(check: Check, names: readonly string[], long: boolean): boolean {
+  if (names.includes(check.name)) return true;
+  return (names.length === 0 || names.includes(familyOf(check))) && (long || check.length === "quick");
 }
 
 function named<T extends { readonly name: string }>(items: readonly T[], names: readonly string[]): T[] {
