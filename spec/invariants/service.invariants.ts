@@ -39,6 +39,10 @@ export interface ServiceWorld {
   }[];
   /** For each server: for how long it has had no leader at the end of its last turn, and its number of clients then. */
   readonly servers: readonly { readonly leaderlessMs: number; readonly clients: number }[];
+  /** What has failed so far: nothing (disks may be slow), only links between servers, or anything. */
+  readonly faults: "none" | "between servers" | "any";
+  /** Whether a client has left a server because that was silent. */
+  readonly timedOut: boolean;
 }
 
 /** What the clients' records and the servers' logs show, even after a run. */
@@ -111,6 +115,44 @@ export const SERVICE_INVARIANTS = [
     sentence: "A voter that knows that it has no leader keeps its clients for a second at most.",
     holds: ({ servers }: Pick<ServiceWorld, "servers">) =>
       servers.every(({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= LONGEST_WITHOUT_LEADER_MS),
+  },
+  {
+    id: "P7",
+    name: "NoWriteOvertakes",
+    sentence: "No answer shows a write that its client has sent after the request.",
+    holds: ({ log, clients }: Pick<ServiceWorld, "log" | "clients">) =>
+      clients.every(({ session, answers }) =>
+        log.every(
+          (txn) =>
+            txn.kind !== "write" ||
+            txn.session !== session ||
+            answers.every(({ xid, zxid }) => xid >= txn.cxid || zxid < txn.zxid),
+        ),
+      ),
+  },
+  {
+    id: "P8",
+    name: "SentAwayInTime",
+    sentence:
+      "A server that cannot reach a quorum disconnects a client before that client gives up, so that it has time to save its session.",
+    holds: ({ faults, timedOut }: Pick<ServiceWorld, "faults" | "timedOut">) => faults === "any" || !timedOut,
+  },
+  {
+    id: "P9",
+    name: "NoLossWithoutFault",
+    sentence: "While nothing fails, every request is answered, even if an observer changes its master.",
+    holds: ({ faults, clients }: Pick<ServiceWorld, "faults" | "clients">) =>
+      faults !== "none" || clients.every(({ unanswered }) => unanswered.length === 0),
+  },
+  {
+    id: "P10",
+    name: "EphemeralsAreGlobal",
+    sentence: "Only a session that the whole ensemble knows creates ephemeral nodes.",
+    holds: ({ log }: Pick<ServiceWorld, "log">) =>
+      log.every(
+        ({ ephemeral, session, zxid }) =>
+          !ephemeral || log.some((txn) => txn.kind === "open" && txn.session === session && txn.zxid < zxid),
+      ),
   },
 ] as const;
 

@@ -53,6 +53,8 @@ export interface SessionWorld {
     readonly honest: boolean;
     /** Whether a reply contained SESSIONMOVED. */
     readonly toldMoved: boolean;
+    /** Whether only its server knows its session, which then ends without a txn. */
+    readonly local?: boolean;
   }[];
 }
 
@@ -61,7 +63,7 @@ export const SESSION_INVARIANTS = [
     id: "S1",
     name: "SessionIdsAreNew",
     sentence: "No session id is used twice.",
-    holds: ({ log }: SessionWorld) => distinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
+    holds: ({ log }: WithLog) => distinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
   },
   {
     id: "S1",
@@ -138,7 +140,9 @@ export const SESSION_INVARIANTS = [
     name: "ExpiredOnlyIfClosed",
     sentence: "A client is told that its session has expired only if the session was closed.",
     holds: ({ log, clients }: Pick<SessionWorld, "log" | "clients">) =>
-      clients.every(({ phase, session, honest }) => phase !== "expired" || !honest || isClosed(log, session)),
+      clients.every(
+        ({ phase, session, honest, local }) => phase !== "expired" || !honest || local || isClosed(log, session),
+      ),
   },
   {
     id: "I10",

@@ -95,7 +95,8 @@ export class CommitGhost {
     const txn: CommittedTxn = {
       zxid,
       session: formatSessionId(sessionId),
-      cxid,
+      // The data is the client's own number of the write, which is unique even if xids repeat.
+      cxid: body.type === OpCode.setData ? Number(body.data) : cxid,
       kind: KINDS[body.type] ?? "write",
       path: "path" in body ? body.path : "",
       ephemeral: "ephemeral" in body && body.ephemeral,

@@ -1,8 +1,9 @@
 /** The steps of the search: what can go wrong with whole servers, and what an operator can order. */
+import type { ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 
-/** The part of a run on which a fault acts. Hosts are `s1` to `s3` and the clients `A` and `B`. */
+/** The part of a run on which a fault acts. Hosts are the servers `s1` to `s4` and the clients `A` to `C`. */
 export interface FaultTarget {
   readonly ensemble: SimEnsemble;
   readonly hosts: readonly string[];
@@ -11,6 +12,7 @@ export interface FaultTarget {
   stallDisk(id: number, forMs: number): void;
   /** The server to which this client is connected; "" if there is none. */
   serverOf(client: string): string;
+  delayConnection(client: string, which: "present" | "next", byMs: number): void;
 }
 
 export const FAULT_KINDS = ["Crash", "Freeze", "Reset", "Stall", "Partition", "GiveUp", "Transfer", "Stop"] as const;
@@ -19,6 +21,8 @@ export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
   readonly detail: string;
   readonly forMs: number;
+  /** Some promises hold only under mild faults. Default: "any". */
+  readonly harm?: ServiceWorld["faults"];
   inject(target: FaultTarget): void;
   /** Called after `forMs`. */
   heal?(target: FaultTarget): void;
@@ -59,13 +63,23 @@ export const stallLink = (from: string, to: string, forMs: number): Fault => ({
   kind: "Stall",
   detail: `what ${from} sends to ${to}, for ${forMs} ms`,
   forMs,
+  harm: from.startsWith("s") && to.startsWith("s") ? "between servers" : "any",
   inject: ({ ensemble }) => ensemble.network.stall(from, to, forMs),
+});
+
+/** The client may have given that connection up by the time it arrives, and its server never learns so. */
+export const lateConnection = (client: string, which: "present" | "next", byMs: number): Fault => ({
+  kind: "Stall",
+  detail: `what ${client} sends on its ${which} connection, by ${byMs} ms; its end is lost`,
+  forMs: byMs + 100,
+  inject: (target) => target.delayConnection(client, which, byMs),
 });
 
 export const stallDisk = (id: number, forMs: number): Fault => ({
   kind: "Stall",
   detail: `the disk of s${id} for ${forMs} ms`,
   forMs,
+  harm: forMs < 500 ? "none" : "any",
   inject: (target) => target.stallDisk(id, forMs),
 });
 

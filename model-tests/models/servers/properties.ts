@@ -9,7 +9,7 @@ import { WATCH_INVARIANTS } from "../../../spec/invariants/watch.invariants.ts";
 export const INVARIANTS = [
   ...SERVICE_INVARIANTS,
   ...byName(CLIENT_INVARIANTS, "WritesInOrder", "ZxidNeverFalls", "OnlyCommittedIsSeen"),
-  ...byName(SESSION_INVARIANTS, "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
+  ...byName(SESSION_INVARIANTS, "SessionIdsAreNew", "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
   ...byName(WATCH_INVARIANTS, "EventBeforeReply", "NoWatchIsLost"),
   ...SYNC_INVARIANTS,
 ];
@@ -29,5 +29,10 @@ export type Goal =
   | "an unanswered write takes effect"
   | "the lock passes to the other client"
   | "s1 leads"
+  | "the observer learns from a follower"
+  | "the observer changes its master"
+  | "a local session is resumed"
+  | "a local session is upgraded"
+  | "a client reads without a leader"
   | "a reconfig is committed"
   | "the next epoch completes a reconfig";

@@ -1,7 +1,8 @@
 /**
- * One run of three production servers and two production clients on the simulated host, with faults at given points.
+ * One run of three production voters, perhaps an observer, and production clients on the simulated host, with faults at given points.
  * Every message and disk operation takes a millisecond, so the schedule of faults determines everything.
  */
+import type { ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Report } from "../../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
@@ -10,10 +11,12 @@ import { isServed } from "../../../src/server/requests/connection/connection-tab
 import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { configOf } from "../../simulator/world.ts";
+import { leadAsApache, serveObserversAsApache } from "./apache.ts";
+import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";
 import type { Fault, FaultTarget } from "./faults.ts";
 import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
-import { type Call, ScriptedClient } from "./scripted-client.ts";
+import { type Call, FIRST_XID, ScriptedClient } from "./scripted-client.ts";
 
 export interface Setting {
   /** Lines of zoo.cfg. */
@@ -25,12 +28,23 @@ export interface Setting {
    */
   readonly A: ClientScript;
   readonly B: ClientScript;
+  /** A third client, which starts after this time. Without a leader, only a new client can get a read-only session. */
+  readonly C?: ClientScript & { readonly afterMs: number };
+  /** Adds the observer s4. If it is "leaving the leader", the scripts begin while it asks a follower to be its master. */
+  readonly observer?: "at s1" | "leaving the leader";
+  /** The epoch whose leader is like Apache's. */
+  readonly apacheEpoch?: number;
+  /** Whether followers serve observers as Apache's do. */
+  readonly apacheMasters?: boolean;
   /** A run lasts at least so long, even if the clients have nothing to do. */
   readonly lastsMs?: number;
 }
 
 interface ClientScript {
   readonly at: number;
+  /** The servers that it tries next; by default, all others in the order of their ids. */
+  readonly next?: readonly number[];
+  readonly habit?: Habit;
   readonly calls: readonly (readonly Call[])[];
   /** A call that is repeated at an interval until the last fault is over. */
   readonly repeats?: readonly [call: Call, everyMs: number];
@@ -46,12 +60,12 @@ export interface Outcome {
   readonly pointsMs: readonly number[];
 }
 
-const IDS = [1, 2, 3];
-const LIMITS = { servers: IDS.length, tickTimeMs: 1000, initLimit: 5, syncLimit: 5 };
+const VOTERS = [1, 2, 3];
+const OBSERVER = 4;
+const OBSERVER_MASTER_PORT = 2191;
+const LIMITS = { servers: VOTERS.length, tickTimeMs: 1000, initLimit: 5, syncLimit: 5 };
 /** After the last fault, a server may wait in vain for initLimit more than once. */
 const RECOVERY_MS = 30_000;
-/** A sends this request before any fault. */
-const FIRST_XID = 4;
 const configs = new Map<string, readonly ServerConfig[]>();
 
 /** `tell` receives the history of the run, line by line. */
@@ -61,10 +75,11 @@ export function runSchedule(setting: Setting, schedule: readonly Placed[], tell?
 
 class Run implements FaultTarget {
   readonly ensemble = new SimEnsemble(1, { minDelayMs: 1, maxDelayMs: 1, lingers: true });
-  readonly hosts = [...IDS.map((id) => `s${id}`), "A", "B"];
+  readonly hosts: readonly string[];
+  readonly #ids: readonly number[];
   readonly #setting: Setting;
   readonly #tell: ((line: string) => void) | undefined;
-  readonly #ghost = new CommitGhost(IDS, ({ zxid, kind, path, session, cxid, loggedBy }) =>
+  readonly #ghost = new CommitGhost(VOTERS, ({ zxid, kind, path, session, cxid, loggedBy }) =>
     this.#happened(() => {
       const client = this.#clients.find((it) => it.session === session)?.name ?? "nobody";
       const what =
@@ -72,7 +87,7 @@ class Run implements FaultTarget {
       return `${formatZxid(zxid as Zxid)} is committed (${what})${loggedBy ? `, logged by s${loggedBy.join(", s")}` : ""}`;
     }),
   );
-  readonly #servers = IDS.map(() => ({
+  readonly #servers = [...VOTERS, OBSERVER].map(() => ({
     state: "",
     hasWorked: false,
     diskStalledUntilMs: 0,
@@ -83,20 +98,26 @@ class Run implements FaultTarget {
   readonly #clients: ScriptedClient[] = [];
   readonly #reached = new Set<Goal>();
   #violated: string[] = [];
+  #faults: ServiceWorld["faults"] = "none";
   #changed = false;
   #beganMs = Number.POSITIVE_INFINITY;
   #healedMs = 0;
+  #firstMaster: number | null = null;
   #pointsMs: number[] = [];
 
   constructor(setting: Setting, tell: ((line: string) => void) | undefined) {
     this.#setting = setting;
     this.#tell = tell;
-    const config = `preAllocSize=1\n${setting.config ?? ""}`;
-    const parsed = configs.get(config) ?? IDS.map((id) => configOf(id, IDS, { ...LIMITS, config }));
+    const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
+    this.#ids = ids;
+    this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];
+    const config = `preAllocSize=1\n${setting.observer ? `observerMasterPort=${OBSERVER_MASTER_PORT}` : ""}\n${setting.config ?? ""}`;
+    const parsed = configs.get(config) ?? ids.map((id) => configOf(id, ids, { ...LIMITS, config }));
     configs.set(config, parsed);
-    for (const [at, server] of this.#servers.entries()) {
+    for (const [at, config] of parsed.entries()) {
+      const server = this.#servers[at]!;
       this.ensemble.add({
-        config: parsed[at]!,
+        config,
         startMs: 1,
         diskDelayMs: () => Math.max(1, server.diskStalledUntilMs - this.#nowMs),
         observed: (...step) => this.#stepped(...step),
@@ -135,24 +156,51 @@ class Run implements FaultTarget {
     return this.#clients.find(({ name }) => name === client)?.server ?? "";
   }
 
+  delayConnection(client: string, which: "present" | "next", byMs: number): void {
+    this.#clients.find(({ name }) => name === client)!.wire.delay(which, byMs);
+  }
+
   get #nowMs(): number {
     return this.ensemble.clock.nowMs;
   }
 
   #setUp(): void {
     const { ensemble } = this;
-    for (const id of IDS) this.start(id);
-    this.#until(() => ensemble.serving().length === IDS.length);
-    const a = this.#connect("A", ["create /a", "take /lock", "watch /a"]);
-    const b = this.#connect("B", ["sync", "watch /lock", "watch /a"]);
+    const { A, B, C, observer } = this.#setting;
+    const leavesLeader = observer === "leaving the leader";
+    // The observer's first master is the one that does not refuse it.
+    const refusing = new Set((leavesLeader ? [1, 2] : [2]).map((id) => `s${id}:${OBSERVER_MASTER_PORT}`));
+    const connect = ensemble.network.connect.bind(ensemble.network);
+    ensemble.network.connect = (address, end) => connect(refusing.has(address) ? "nowhere:0" : address, end);
+    for (const id of this.#ids) this.start(id);
+    this.#await(() => ensemble.serving().length === this.#ids.length);
+    refusing.clear();
+    const a = this.#connect("A", A, ["create /a", "take /lock", "watch /a"]);
+    this.#await(() => a.idle);
+    const b = this.#connect("B", B, ["sync", "watch /lock", "watch /a"]);
+    this.#await(() => b.idle);
+    if (leavesLeader) this.#await(() => this.#observer!.observed.chart.matches("atLeader.asking"));
+    this.#firstMaster = this.#observer?.learnsFrom ?? null;
     this.#beganMs = this.#nowMs;
     this.#healedMs = this.#nowMs + (this.#setting.lastsMs ?? 0);
     this.#pointsMs = [this.#nowMs];
     this.#happened(
-      () => `s${ensemble.leader()?.id} leads; A at ${a.server} holds /lock; B at ${b.server} waits for it`,
+      () =>
+        `s${ensemble.leader()?.id} leads${this.#setting.apacheEpoch === 1 ? " as Apache" : ""}; ` +
+        `A at ${a.server} ${a.hasLock ? "holds" : "is refused"} /lock; B at ${b.server} waits for it`,
     );
-    this.#begin(a, this.#setting.A);
-    this.#begin(b, this.#setting.B);
+    if (observer) this.#happened(() => `s4 observes s${this.#firstMaster}`);
+    this.#begin(a, A);
+    this.#begin(b, B);
+    if (C) ensemble.clock.after(C.afterMs, () => this.#begin(this.#connect("C", C, []), C));
+  }
+
+  #await(condition: () => boolean): void {
+    if (!this.#until(condition)) this.#fail(RECOVERS, "the servers or clients have not started");
+  }
+
+  get #observer() {
+    return this.ensemble.servers[OBSERVER - 1]?.server?.member;
   }
 
   #begin(client: ScriptedClient, { calls, repeats }: ClientScript): void {
@@ -167,11 +215,11 @@ class Run implements FaultTarget {
     this.ensemble.clock.after(everyMs, repeat);
   }
 
-  #connect(name: "A" | "B", calls: readonly Call[]): ScriptedClient {
-    const { at } = this.#setting[name];
+  #connect(name: string, { at, next, habit }: ClientScript, calls: readonly Call[]): ScriptedClient {
     const client = new ScriptedClient({
       name,
-      servers: [...IDS.slice(at - 1), ...IDS.slice(0, at - 1)],
+      servers: [at, ...(next ?? [...this.#ids.slice(at), ...this.#ids.slice(0, at - 1)])],
+      habit,
       ensemble: this.ensemble,
       ghost: this.#ghost,
       acknowledgedZxid: () =>
@@ -180,12 +228,12 @@ class Run implements FaultTarget {
     });
     this.#clients.push(client);
     client.run(calls);
-    this.#until(() => client.idle);
     return client;
   }
 
   #inject(fault: Fault): void {
     this.#happened(() => `>>> ${fault.kind} ${fault.detail}`);
+    if (fault.harm !== "none" && this.#faults !== "any") this.#faults = fault.harm ?? "any";
     fault.inject(this);
     this.#pointsMs = [this.#nowMs];
     this.#healedMs = Math.max(this.#healedMs, this.#nowMs + fault.forMs);
@@ -200,7 +248,7 @@ class Run implements FaultTarget {
     const { ensemble } = this;
     const isCalm = (): boolean =>
       this.#nowMs > this.#healedMs &&
-      this.#clients.every(({ idle }) => idle) &&
+      this.#clients.every(({ idle, phase }) => idle && phase !== "readOnly") &&
       ensemble.servers.every(
         ({ server }) =>
           server?.member.peer.state.endsWith(".broadcast") &&
@@ -229,7 +277,7 @@ class Run implements FaultTarget {
     return false;
   }
 
-  #stepped({ id, server }: SimServer, input: Input, effects: readonly Effect[]): void {
+  #stepped({ id, server, peers }: SimServer, input: Input, effects: readonly Effect[]): void {
     if (server === null) return;
     const seen = this.#servers[id - 1]!;
     this.#ghost.stepped(server);
@@ -238,9 +286,14 @@ class Run implements FaultTarget {
       else if (!effect.type.startsWith("timer.")) seen.hasWorked = true;
     }
     const { state, context } = server.member.peer;
+    const isApache =
+      context.newEpoch === this.#setting.apacheEpoch && /^leading\.(synchronization|broadcast)/.test(state);
+    if (isApache) leadAsApache(server, () => this.#nowMs);
+    if (this.#setting.apacheMasters) serveObserversAsApache(server);
     if (state !== seen.state) {
       const [role] = state.split(".");
-      if (leads(server)) this.#happened(() => `s${id} leads epoch ${context.newEpoch}`);
+      if (leads(server)) this.#happened(() => `s${id} leads epoch ${context.newEpoch}${isApache ? " as Apache" : ""}`);
+      else if (state === "observing.broadcast") this.#happened(() => `s${id} observes s${server.member.learnsFrom}`);
       else if (state.endsWith(".broadcast")) this.#happened(() => `s${id} follows s${context.leader}`);
       else if (role !== seen.state.split(".")[0] && role !== "settling")
         this.#happened(
@@ -255,8 +308,8 @@ class Run implements FaultTarget {
     if (seen.hasWorked) this.#pointsMs.push(this.#nowMs);
     seen.hasWorked = false;
     seen.leaderlessMs = Math.max(0, this.#nowMs - seen.servedMs);
-    seen.clients =
-      seen.leaderlessMs === 0 ? 0 : [...server.service.connections()].filter((it) => isServed[it.state]).length;
+    const kept = seen.leaderlessMs === 0 ? [] : [...server.service.connections()];
+    seen.clients = kept.filter((it) => isServed[it.state] && peers.get(it.socket) !== "C").length;
     this.#changed ||= seen.clients > 0;
   }
 
@@ -280,8 +333,19 @@ class Run implements FaultTarget {
     const { log, epochs, committedZxid } = this.#ghost;
     const clients = this.#clients;
     const answered = clients.flatMap(({ syncs }) => syncs);
-    const world = { log, changes: log, epochs, committedZxid, clients, answered, servers: this.#servers };
+    if (this.#hasLocalSessions) for (const client of clients) client.local = !this.#isGlobal(client);
+    const servers = this.#servers.slice(0, VOTERS.length);
+    const failures = { faults: this.#faults, timedOut: clients.some(({ timedOut }) => timedOut) };
+    const world = { log, changes: log, epochs, committedZxid, clients, answered, servers, ...failures };
     for (const { name, sentence, holds } of INVARIANTS) if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
+  }
+
+  get #hasLocalSessions(): boolean {
+    return this.ensemble.servers.some(({ server }) => server?.config.localSessionsEnabled);
+  }
+
+  #isGlobal({ session }: ScriptedClient): boolean {
+    return this.#ghost.log.some((txn) => txn.kind === "open" && txn.session === session);
   }
 
   #fail(property: string, reason: string): void {
@@ -309,6 +373,14 @@ class Run implements FaultTarget {
     reach("a client moves", a.connections > 1);
     reach("an unanswered write takes effect", a.unanswered.some(isWritten));
     reach("the lock passes to the other client", b.hasLock);
+    reach("the observer learns from a follower", this.#firstMaster === 1);
+    reach("the observer changes its master", (this.#observer?.learnsFrom ?? null) !== this.#firstMaster);
+    reach("a local session is resumed", b.local && b.connections > 1);
+    reach("a local session is upgraded", this.#hasLocalSessions && !b.local);
+    reach(
+      "a client reads without a leader",
+      this.#clients.some(({ readWithoutLeader }) => readWithoutLeader),
+    );
     reach("s1 leads", this.ensemble.leader()?.id === 1);
     reach(
       "a reconfig is committed",

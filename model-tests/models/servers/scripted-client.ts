@@ -3,7 +3,6 @@ import type { Answer } from "../../../spec/invariants/service.invariants.ts";
 import { formatSessionId, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import { Request } from "../../../src/client/connection/request.ts";
-import type { ClientIoEffect } from "../../../src/client/io.ts";
 import type { ReplyInfo } from "../../../src/client/observer.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -17,31 +16,37 @@ import {
   exists,
   getData,
   type RawRequest,
+  remove,
   setData,
   sync,
 } from "../../../src/testing/support/raw-requests.ts";
+import { ClientWire, type Habit } from "./client-wire.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 
 const SESSION_TIMEOUT_MS = 3000;
+/** A script begins with this request, before any fault. */
+export const FIRST_XID = 4;
 
 const reconfig = (joiningServers: string | null, leavingServers: string | null): RawRequest => [
   OpCode.reconfig,
   (writer) => ReconfigRequest.write(writer, { joiningServers, leavingServers, newMembers: null, curConfigId: -1 }),
 ];
-const remove = (id: number): RawRequest => reconfig(null, `${id}`);
+const leave = (id: number): RawRequest => reconfig(null, `${id}`);
 
 const CALLS = {
   "create /a": create("/a"),
-  "set /a": setData("/a", "x"),
+  "set /a": setData("/a", null),
+  "delete /none": remove("/none"),
   "get /a": getData("/a"),
   "watch /a": getData("/a", true),
   "follow /a": addWatch("/a", AddWatchMode.persistent),
   sync: sync("/"),
   "take /lock": create("/lock", { flags: 1 }),
+  "take /b": create("/b", { flags: 1 }),
   "watch /lock": exists("/lock", true),
-  "remove s1": remove(1),
-  "remove s2": remove(2),
-  "remove s3": remove(3),
+  "remove s1": leave(1),
+  "remove s2": leave(2),
+  "remove s3": leave(3),
   "demote s1": reconfig("server.1=s1:2888:3888:observer;2181", null),
   "promote s1": reconfig("server.1=s1:2888:3888:participant;2181", null),
 } as const satisfies Record<string, RawRequest>;
@@ -52,6 +57,7 @@ export interface ScriptedClientOptions {
   readonly name: string;
   /** Ids of the servers, in the order in which they are tried. */
   readonly servers: readonly number[];
+  readonly habit: Habit | undefined;
   readonly ensemble: SimEnsemble;
   readonly ghost: CommitGhost;
   /** The greatest zxid with which any client's write has been acknowledged. */
@@ -75,9 +81,20 @@ export class ScriptedClient {
   /** Whether its server has applied everything and it has read everything. */
   settled = false;
   hasLock = false;
+  /** Whether it has left a server because that was silent. */
+  timedOut = false;
+  /** Whether only its server knows its session. */
+  local = false;
+  readWithoutLeader = false;
+  readonly wire: ClientWire;
   readonly #options: ScriptedClientOptions;
   readonly #core: ConnectionCore;
-  readonly #pending = new Map<number, { readonly call: Call; readonly acknowledgedBefore: number }>();
+  /** By the xid on the wire. Everything else names a request by its `number`, which never repeats. */
+  readonly #pending = new Map<
+    number,
+    { readonly number: number; readonly call: Call; readonly acknowledgedBefore: number }
+  >();
+  #calls = 0;
   #batches: (readonly Call[])[] = [];
 
   constructor(options: ScriptedClientOptions) {
@@ -85,33 +102,47 @@ export class ScriptedClient {
     this.name = name;
     this.#options = options;
     const world = ensemble.clientWorld({ host: () => name });
-    let perform = (_: ClientIoEffect): void => {};
+    let lastPhase = "";
     this.#core = new ConnectionCore({
       servers: options.servers.map((id) => ({ host: `s${id}`, port: CLIENT_PORT })),
       shuffle: false,
       chroot: "",
       timeoutMs: SESSION_TIMEOUT_MS,
-      readOnly: false,
+      readOnly: true,
       maxFrameBytes: 1_000_000,
       backoff: { firstMs: 25, longestMs: 200 },
       session: undefined,
       environment: world.environment,
-      perform: (effect) => perform(effect),
+      perform: (effect) => this.wire.perform(effect),
       deliver: () => {},
       stateChanged: () => {},
-      report: () => {},
+      report: ({ level, message, data }) => {
+        if (level === "error") throw new Error(`${name} reports: ${message} ${JSON.stringify(data)}`);
+        if (!message.includes("is silent")) return;
+        this.timedOut = true;
+        happened(() => `${name} finds that ${this.server} is silent`);
+      },
       observer: {
         replied: (reply) => this.#replied(reply),
         notified: ({ type, path }, zxid) => this.#notified(type, path ?? "", zxid),
-        stateChanged: (phase, { server }) => happened(() => `${name} is ${phase}${server && ` (${hostOf(server)})`}`),
+        stateChanged: (phase, { server }) => {
+          const isAttempt = phase === "connecting" || (phase === "disconnected" && lastPhase === "connecting");
+          lastPhase = phase;
+          // An eager client's attempts carry requests. Those of the others would only fill the history.
+          if (isAttempt && options.habit !== "eager") return;
+          happened(() => `${name} is ${phase}${server && ` (${hostOf(server)})`}`);
+        },
       },
     });
-    perform = world.open(this.#core);
+    this.wire = new ClientWire(this.#core, world, ensemble.clock, options.habit);
     this.#core.start();
   }
 
   get phase(): string {
-    return this.#core.phase;
+    const { habit, ensemble } = this.#options;
+    const { phase } = this.#core;
+    const doubts = habit === "patient" && ensemble.clock.nowMs - this.wire.heardMs >= (SESSION_TIMEOUT_MS * 2) / 3;
+    return doubts && phase === "connected" ? "suspended" : phase;
   }
 
   get session(): string {
@@ -130,7 +161,8 @@ export class ScriptedClient {
 
   /** Whether it has nothing left to do. */
   get idle(): boolean {
-    return this.phase === "expired" || (this.phase === "connected" && this.#pending.size + this.#batches.length === 0);
+    const isServed = this.phase === "connected" || this.phase === "readOnly";
+    return this.phase === "expired" || (isServed && this.#pending.size + this.#batches.length === 0);
   }
 
   /** The calls of a batch are sent together, when all earlier ones have been answered or lost. */
@@ -146,7 +178,11 @@ export class ScriptedClient {
 
   #call(call: Call): void {
     if (this.phase === "expired") return;
-    const [op, write] = CALLS[call];
+    const number = this.#calls + 1;
+    const [op, write] = call === "set /a" ? setData("/a", `${number}`) : CALLS[call];
+    // So the first request of each connection has the same xid as the first of the script.
+    if (this.#options.habit === "renumbers" && number > FIRST_XID && this.phase !== "connected" && !this.#pending.size)
+      this.#core.stream.lastXid = FIRST_XID - 1;
     const [verb, path = null] = call.split(" ");
     const kind = verb === "watch" ? "data" : verb === "follow" ? "persistent" : null;
     const request = new Request(op, path, kind && (() => {}), kind);
@@ -154,15 +190,18 @@ export class ScriptedClient {
     if (writer === null) return;
     write(writer);
     this.#core.seal(request);
-    this.#pending.set(request.xid, { call, acknowledgedBefore: this.#options.acknowledgedZxid() });
-    this.#options.happened(() => `${this.name} asks #${request.xid} ${call}`);
+    this.#calls = number;
+    this.#pending.set(request.xid, { number, call, acknowledgedBefore: this.#options.acknowledgedZxid() });
+    const remark = request.xid === number ? "" : ` with xid ${request.xid}`;
+    this.#options.happened(() => `${this.name} asks #${number} ${call}${remark}`);
   }
 
-  #replied({ xid, op, err, zxid, generation: connection }: ReplyInfo): void {
+  #replied({ xid: sent, op, err, zxid, generation: connection }: ReplyInfo): void {
     const { ghost, ensemble, happened } = this.#options;
-    const { call, acknowledgedBefore } = this.#pending.get(xid) ?? {};
-    if (call === undefined) return;
-    this.#pending.delete(xid);
+    const pending = this.#pending.get(sent);
+    if (pending === undefined) return;
+    const { number: xid, call, acknowledgedBefore } = pending;
+    this.#pending.delete(sent);
     // The core is in the middle of its own step.
     ensemble.clock.after(0, () => this.#continue());
     happened(() => `${this.name} gets #${xid} ${errorName(err)}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`);
@@ -176,7 +215,8 @@ export class ScriptedClient {
       ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),
     );
     if (!succeeded) return;
-    if (call === "sync") this.syncs.push({ acknowledgedBefore: acknowledgedBefore!, known: zxid });
+    this.readWithoutLeader ||= this.phase === "readOnly";
+    if (call === "sync") this.syncs.push({ acknowledgedBefore, known: zxid });
     if (call === "watch /a" && this.watches.length === 0) this.watches = [{ path: "/a", since: zxid }];
     if (call === "take /lock") this.hasLock = true;
   }

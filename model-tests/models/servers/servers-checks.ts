@@ -1,6 +1,17 @@
 /** MC12: the bounds that are searched. s3 leads at first; A is at s1 unless stated. */
 import type { Check } from "../../checker/check.ts";
-import { crash, freeze, giveUp, partition, reset, stallDisk, stallLink, stop, transfer } from "./faults.ts";
+import {
+  crash,
+  freeze,
+  giveUp,
+  lateConnection,
+  partition,
+  reset,
+  stallDisk,
+  stallLink,
+  stop,
+  transfer,
+} from "./faults.ts";
 import { type ServersBounds, serversModel } from "./servers-model.ts";
 
 const IDS = [1, 2, 3];
@@ -185,6 +196,333 @@ export const SHRINK = reconfig("reconfig to one", [["remove s2"], ["remove s1"]]
 const WITHOUT_LEADER = reconfig("reconfig without the leader", [["remove s3"]]);
 export const OTHER_ROLE = reconfig("reconfig of a role", [["demote s1"], ["promote s1"], ["demote s1"]]);
 
+const IDLE = { at: 2, calls: [] } as const;
+const TWO_WRITES = [["set /a"], ["set /a"]] as const;
+/** The first read is lost with its connection, so the write is sent right behind the next ConnectRequest. */
+const EAGER = { at: 1, habit: "eager", calls: [["get /a"], ["set /a"], ["get /a", "set /a"]] } as const;
+const NO_COMMITS = atOnce(stallDisk(2, SHORT_MS), stallDisk(3, SHORT_MS));
+/** A's first request has arrived at its server. */
+const A_LEAVES = { fromMs: 1, withinMs: 1, faults: [giveUp("A")] };
+
+/** A moves while its write waits for a quorum. */
+export const SLOW_MOVE: ServersBounds = {
+  name: "slow move",
+  A: ONE_WRITE,
+  B: IDLE,
+  stages: [...NO_COMMITS, { fromMs: 2, withinMs: 6, faults: [giveUp("A")] }],
+  goals: ["a client moves", "an unanswered write takes effect"],
+};
+
+/** A moves while the leader holds requests back for a transfer. */
+export const MOVE_IN_TRANSFER: ServersBounds = {
+  name: "move during a transfer",
+  A: ONE_WRITE,
+  B: READS,
+  stages: [...atOnce(freeze(1, 900)), A_LEAVES, ...atOnce(stallDisk(2, 100)), { withinMs: 30, faults: [transfer(2)] }],
+  goals: ["a client moves"],
+};
+
+/** C asks for a session, which waits for a quorum. */
+export const NEW_SESSION: ServersBounds = {
+  name: "new session",
+  A: IDLE,
+  B: IDLE,
+  C: { at: 1, afterMs: 0, calls: [["set /a"]] },
+  stages: [...NO_COMMITS, { withinMs: 8, faults: [reset("s1", "s3"), crash(3, 10)] }],
+  goals: [],
+};
+
+/** The second sync waits for a second round of pings, which takes longer than a commit. */
+export const SLOW_SYNC: ServersBounds = {
+  name: "slow sync",
+  A: { at: 3, calls: [["sync", "sync", "get /a", "set /a"]] },
+  B: { at: 1, calls: [["sync", "get /a", "set /a"]] },
+  stages: [
+    ...atOnce(stallLink("s2", "s3", 20)),
+    { withinMs: 6, faults: [stallLink("s1", "s3", 20), reset("s1", "s3"), crash(3, 10)] },
+  ],
+  goals: [],
+};
+
+/** s2 finds A's ConnectRequest, with a write behind it, when A has long gone on elsewhere. */
+export const LATE_CONNECTION: ServersBounds = {
+  name: "late connection",
+  A: EAGER,
+  B: { at: 3, calls: [] },
+  stages: [
+    { withinMs: 0, faults: [lateConnection("A", "next", 1500), lateConnection("A", "next", 1)] },
+    ...atOnce(giveUp("A")),
+    { withinMs: BUSY_MS, faults: [freeze(2, 1500), crash(3, 10)] },
+  ],
+  goals: ["a client moves"],
+};
+
+/** A's session expires while s1 is frozen, and s1 hears A again before the end of the session is committed. */
+export const LATE_CONFIRMATION: ServersBounds = {
+  name: "late confirmation",
+  A: { at: 1, habit: "patient", calls: [] },
+  B: IDLE,
+  lastsMs: 1100,
+  stages: [
+    ...atOnce(stallDisk(2, 6000), stallDisk(3, 6000)),
+    { withinMs: 1100, faults: [freeze(1, 3200), freeze(1, 4200)] },
+  ],
+  goals: ["the lock passes to the other client"],
+};
+
+/** s1 and its observer hear their clients, but not the leader. */
+export const CUT_OFF: ServersBounds = {
+  name: "server cut off",
+  observer: "at s1",
+  A: { at: 4, next: [3], calls: [] },
+  B: { at: 1, next: [3], calls: [] },
+  lastsMs: 4500,
+  stages: [{ withinMs: 1100, faults: [stallLink("s3", "s1", 4500), stallLink("s4", "s1", 4500)] }],
+  goals: ["a client moves"],
+};
+
+/** The confirmation of A's lease is slow, and A's later packets vanish while events keep coming. */
+export const SLOW_CONFIRMATION: ServersBounds = {
+  name: "slow confirmation",
+  A: { at: 1, calls: [["follow /a"]] },
+  B: { at: 2, calls: [], repeats: ["set /a", 350] },
+  lastsMs: 510,
+  stages: [
+    { fromMs: 400, withinMs: 500, faults: [stallLink("s3", "s1", 1000)] },
+    { withinMs: 2, faults: [partition(["A"], 6000, "outgoing")] },
+  ],
+  goals: ["the lock passes to the other client"],
+};
+
+/** The followers have sent many reports of sessions by then, which are PING packets too. */
+export const DEPOSED_LATER: ServersBounds = {
+  ...DEPOSED,
+  name: "deposed leader, later",
+  lastsMs: 3010,
+  stages: [{ ...DEPOSED.stages[0]!, fromMs: 3000, withinMs: 3004 }],
+};
+
+// ---- observers
+
+export const AT_OBSERVER: ServersBounds = {
+  name: "observer",
+  observer: "at s1",
+  A: { at: 4, calls: [["set /a", "sync"], ["set /a"]] },
+  B: { at: 1, calls: [["set /a"], ["sync"]] },
+  stages: [
+    {
+      withinMs: 12,
+      faults: [crash(1, 10), crash(3, 10), reset("s4", "s1"), stallLink("s1", "s4", SHORT_MS), giveUp("A")],
+    },
+  ],
+  goals: ["the observer learns from a follower", "the observer changes its master", "a client moves"],
+};
+
+/** s1 waits for the answers to its own sync and to its observer's, between which C has written. */
+export const OBSERVERS_SYNC: ServersBounds = {
+  name: "sync of an observer",
+  observer: "at s1",
+  A: { at: 4, calls: [], repeats: ["sync", 100] },
+  B: { at: 1, calls: [["sync"]] },
+  C: { at: 3, afterMs: 10, calls: [["set /a"]] },
+  lastsMs: 20,
+  stages: [{ withinMs: 6, faults: [stallLink("s3", "s1", SHORT_MS)] }],
+  goals: ["the observer learns from a follower"],
+};
+
+/** A's write is held up while A moves between the observer and its master, which are one server to the leader. */
+export const LATE_AT_OBSERVER: ServersBounds = {
+  name: "late write of an observer",
+  observer: "at s1",
+  A: { ...ONE_WRITE, at: 4, next: [1, 2] },
+  B: READS,
+  stages: [
+    { withinMs: 1, faults: [freeze(4, SHORT_MS), stallLink("s4", "s1", SHORT_MS)] },
+    { withinMs: 2, faults: [giveUp("A")] },
+  ],
+  goals: ["the observer learns from a follower", "a client moves"],
+};
+
+export const NEW_MASTER: ServersBounds = {
+  name: "new master",
+  observer: "leaving the leader",
+  A: { at: 4, calls: [["set /a"], ["set /a", "sync"], ["set /a"]] },
+  B: { at: 4, calls: [["get /a"], ["set /a"], ["set /a"]] },
+  stages: [
+    ...atOnce(stallDisk(2, 100), stallDisk(3, 100)),
+    { withinMs: 110, faults: [crash(3, 10), reset("s4", "s3"), stallLink("s4", "s3", 5500)] },
+  ],
+  goals: ["the observer changes its master"],
+};
+
+// ---- local sessions: A's is upgraded by its lock, if that is allowed
+
+const LOCAL_SESSIONS = "localSessionsEnabled=true";
+const UPGRADES = `${LOCAL_SESSIONS}\nlocalSessionsUpgradingEnabled=true`;
+
+/** B's session has no moves. B comes back while its write waits for a quorum. */
+export const LOCAL: ServersBounds = {
+  name: "local session",
+  config: LOCAL_SESSIONS,
+  A: IDLE,
+  B: { ...ONE_WRITE, next: [1, 1], habit: "renumbers" },
+  stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("B", "s1"), giveUp("B"), reset("s1", "s3"), crash(3, 10)] }],
+  goals: ["a local session is resumed"],
+};
+
+/** B's write waits at the observer's last master, while the observer goes on with another. */
+export const LOCAL_AT_OBSERVER: ServersBounds = {
+  name: "local session at an observer",
+  config: UPGRADES,
+  observer: "at s1",
+  A: IDLE,
+  B: { ...ONE_WRITE, at: 4, next: [4, 4], repeats: ["get /a", 50] },
+  stages: [
+    ...atOnce(stallLink("s1", "s3", 3500)),
+    { withinMs: 6, faults: [reset("s4", "s1"), giveUp("B")] },
+    ...atOnce(stallLink("s4", "s2", 2100)),
+  ],
+  goals: ["a local session is resumed", "the observer changes its master"],
+};
+
+/** Two connections of B's session reach s1 in the wrong order. */
+export const LATE_LOCAL: ServersBounds = {
+  name: "late local connection",
+  config: UPGRADES,
+  A: { at: 3, calls: [] },
+  B: { ...EAGER, next: [1, 1] },
+  lastsMs: 4500,
+  stages: [...atOnce(lateConnection("B", "next", 1500)), { withinMs: 6, faults: [giveUp("B")] }],
+  goals: ["a local session is resumed"],
+};
+
+/** s1 learns late of the upgrade of B's session, perhaps from a snapshot. */
+export const UPGRADE: ServersBounds = {
+  name: "upgrade",
+  config: `${UPGRADES}\ncommitLogCount=1`,
+  snapshots: true,
+  A: IDLE,
+  B: { at: 1, next: [1, 2], calls: [["take /b", "set /a", "set /a"], ["get /a"], ["take /b"]] },
+  stages: [
+    { withinMs: 1, faults: [stallLink("s3", "s1", SHORT_MS)] },
+    { withinMs: 8, faults: [crash(3, 10), reset("s1", "s3"), giveUp("B")] },
+  ],
+  goals: ["a local session is upgraded", "SNAP"],
+};
+
+// ---- read-only mode
+
+const READ_ONLY_MODE = "readonlymode.enabled=true";
+const READER = { at: 1, next: [], calls: [["get /a", "delete /none", "sync"]] } as const;
+
+/** Only s1 logs A's write, and is then left alone, perhaps after it has begun to lead with that write. */
+export const READ_ONLY: ServersBounds = {
+  name: "read-only",
+  config: READ_ONLY_MODE,
+  A: { at: 1, calls: [["set /a"]] },
+  B: IDLE,
+  C: { ...READER, afterMs: 8000 },
+  lastsMs: 8100,
+  stages: [
+    ...atOnce(stallDisk(3, 20), stallLink("s3", "s2", 20)),
+    { fromMs: 3, withinMs: 3, faults: [crash(3, 9000)] },
+    { withinMs: BUSY_MS, faults: [crash(2, 9000)] },
+  ],
+  goals: ["a client reads without a leader"],
+};
+
+/** The others go on writing. */
+export const READ_ONLY_MINORITY: ServersBounds = {
+  name: "read-only minority",
+  config: READ_ONLY_MODE,
+  A: ONE_WRITE,
+  B: { at: 2, calls: [], repeats: ["set /a", 1000] },
+  C: { ...READER, afterMs: 8000 },
+  lastsMs: 8100,
+  stages: [{ withinMs: 6, faults: [partition(["s1", "C"], 9000)] }],
+  goals: ["a client reads without a leader"],
+};
+
+// ---- Apache's leader, which confirms a session at once and records no move
+
+/** A comes back while its write waits for a quorum, and its next write has the same xid. */
+export const SAME_XID: ServersBounds = {
+  name: "Apache, same xid",
+  apacheEpoch: 1,
+  A: { at: 1, next: [1, 1], habit: "renumbers", calls: TWO_WRITES },
+  B: IDLE,
+  stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("A", "s1"), giveUp("A"), reset("s1", "s3")] }],
+  goals: ["an unanswered write takes effect"],
+};
+
+export const APACHE_MOVE: ServersBounds = {
+  ...SLOW_MOVE,
+  name: "Apache, slow move",
+  apacheEpoch: 1,
+  A: { at: 1, calls: TWO_WRITES },
+};
+
+export const APACHE_LOCAL: ServersBounds = {
+  ...LOCAL,
+  name: "Apache, local session",
+  apacheEpoch: 1,
+  stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("B", "s1"), giveUp("B")] }],
+};
+
+/** A leaves the frozen s1, and cannot reach the next leader before s1 does. */
+export const AFTER_APACHE: ServersBounds = {
+  name: "Apache, next epoch",
+  apacheEpoch: 1,
+  A: ONE_WRITE,
+  B: READS,
+  stages: [
+    ...atOnce(freeze(1, SHORT_MS)),
+    A_LEAVES,
+    { withinMs: BUSY_MS, faults: [partition(["A"], 1000)] },
+    ...atOnce(crash(3, 10)),
+  ],
+  goals: ["a client moves"],
+};
+
+/** The same, but s1 sleeps through the whole epoch of Apache's leader. */
+export const MISSED_EPOCH: ServersBounds = {
+  name: "Apache, missed epoch",
+  apacheEpoch: 2,
+  A: ONE_WRITE,
+  B: READS,
+  stages: [
+    ...atOnce(freeze(1, 900)),
+    A_LEAVES,
+    ...atOnce(crash(3, 10)),
+    { fromMs: 200, withinMs: SHORT_MS, faults: [partition(["A"], 1000)] },
+    ...atOnce(crash(3, 10)),
+  ],
+  goals: ["a client moves"],
+};
+
+export const APACHES_OBSERVER: ServersBounds = { ...LATE_AT_OBSERVER, name: "Apache, observer", apacheEpoch: 1 };
+
+/** A moves from the master to its observer, and its write reaches the master afterwards. */
+export const APACHES_FOLLOWER: ServersBounds = {
+  ...APACHES_OBSERVER,
+  name: "Apache, move to an observer",
+  A: { ...ONE_WRITE, next: [4, 2] },
+  stages: [{ withinMs: 6, faults: [lateConnection("A", "present", 2500)] }],
+};
+
+/** The frozen observer wakes up among Apache's servers, and A has moved to its master. */
+export const APACHE_MASTER: ServersBounds = {
+  ...LATE_AT_OBSERVER,
+  name: "Apache, master",
+  apacheEpoch: 2,
+  apacheMasters: true,
+  stages: [
+    ...atOnce(freeze(4, 900)),
+    { ...A_LEAVES, faults: [crash(3, 3000)] },
+    { fromMs: 200, withinMs: 600, faults: [giveUp("A")] },
+  ],
+};
+
 export function serversBoundsText({ stages }: ServersBounds): string {
   return stages.map(({ faults }) => [...new Set(faults.map(({ kind }) => kind))].join("|")).join(", then ");
 }
@@ -204,6 +542,33 @@ export const SERVERS_CHECKS: readonly Check[] = [
   SHRINK,
   WITHOUT_LEADER,
   OTHER_ROLE,
+  SLOW_MOVE,
+  MOVE_IN_TRANSFER,
+  NEW_SESSION,
+  SLOW_SYNC,
+  LATE_CONNECTION,
+  LATE_CONFIRMATION,
+  CUT_OFF,
+  SLOW_CONFIRMATION,
+  DEPOSED_LATER,
+  AT_OBSERVER,
+  OBSERVERS_SYNC,
+  LATE_AT_OBSERVER,
+  NEW_MASTER,
+  LOCAL,
+  LOCAL_AT_OBSERVER,
+  LATE_LOCAL,
+  UPGRADE,
+  READ_ONLY,
+  READ_ONLY_MINORITY,
+  SAME_XID,
+  APACHE_MOVE,
+  APACHE_LOCAL,
+  AFTER_APACHE,
+  MISSED_EPOCH,
+  APACHES_OBSERVER,
+  APACHES_FOLLOWER,
+  APACHE_MASTER,
 ].map((bounds) => ({
   name: `servers/${bounds.name}`,
   bounds: serversBoundsText(bounds),

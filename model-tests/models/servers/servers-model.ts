@@ -11,8 +11,12 @@ import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
 
 export interface ServersBounds extends Setting {
   readonly name: string;
-  /** The first fault, the second, and so on: each of `faults` is tried at every point within that time after the last. */
-  readonly stages: readonly { readonly faults: readonly Fault[]; readonly withinMs: number }[];
+  /** The first fault, the second, and so on: each of `faults` is tried at every point in that time after the last. */
+  readonly stages: readonly {
+    readonly faults: readonly Fault[];
+    readonly fromMs?: number;
+    readonly withinMs: number;
+  }[];
   readonly goals: readonly Goal[];
 }
 
@@ -39,6 +43,7 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
     if (stage === undefined) return;
     for (const [point, afterMs] of outcomeOf(schedule).pointsMs.entries()) {
       if (afterMs > stage.withinMs || (point > 0 && stage.withinMs === 0)) return;
+      if (afterMs < (stage.fromMs ?? 0)) continue;
       for (const [at, { kind, detail }] of stage.faults.entries())
         yield { action: kind, detail: `${detail}, at point ${point}`, next: [...schedule, [at, point]] };
     }

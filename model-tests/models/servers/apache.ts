@@ -1,0 +1,33 @@
+/** Makes a production server treat sessions as Apache ZooKeeper does. Each function is called after each of its steps. */
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { Server } from "../../../src/server/server.ts";
+
+/** The leader confirms a session at once and records no move (Leader.revalidateSession). */
+export function leadAsApache({ member }: Server, nowMs: () => number): void {
+  const role = member.leaderRole;
+  if (role === null) return;
+  Object.assign(role, { recordsMoves: false });
+  const { primary } = role;
+  if (primary === null) return;
+  primary.revalidateFor = (owner, sessionId, timeoutMs, answer) =>
+    answer(primary.tracker.revalidate(sessionId, timeoutMs, owner, nowMs()));
+  primary.submitAt = (request) => primary.submit(request);
+}
+
+/** The follower passes on every write of its observers, wherever the session is (ObserverMaster.submitLearnerRequest). */
+export function serveObserversAsApache({ member }: Server): void {
+  const { learner } = member.roles;
+  const hot = learner?.observers?.hot;
+  if (!learner || hot === undefined || changed.has(hot)) return;
+  changed.add(hot);
+  const request = hot.REQUEST!;
+  const REQUEST: typeof request = (handler, packet) => {
+    if (packet.data?.readInt32BE(OP_OFFSET) === OpCode.sync) request(handler, packet);
+    else learner.connection.link.send(packet.type, packet.zxid, packet.data, packet.authinfo);
+  };
+  Object.assign(hot, { REQUEST });
+}
+
+const changed = new WeakSet<object>();
+/** In a forwarded request, the type follows the session's id and the xid. */
+const OP_OFFSET = 12;
