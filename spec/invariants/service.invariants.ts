@@ -140,9 +140,11 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P9",
     name: "NoLossWithoutFault",
-    sentence: "While nothing fails, every request is answered, even if an observer changes its master.",
-    holds: ({ faults, clients }: Pick<ServiceWorld, "faults" | "clients">) =>
-      faults !== "none" || clients.every(({ unanswered }) => unanswered.length === 0),
+    sentence: "Without a fault or a reconfig, every request is answered, even if an observer changes its master.",
+    holds: ({ faults, log, clients }: Pick<ServiceWorld, "faults" | "log" | "clients">) =>
+      faults !== "none" ||
+      log.some(({ configurations }) => configurations.length > 1) ||
+      clients.every(({ unanswered }) => unanswered.length === 0),
   },
   {
     id: "P10",

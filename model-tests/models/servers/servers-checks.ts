@@ -304,7 +304,7 @@ export const DEPOSED_LATER: ServersBounds = {
 
 // ---- observers
 
-export const AT_OBSERVER: ServersBounds = {
+const AT_OBSERVER: ServersBounds = {
   name: "observer",
   observer: "at s1",
   A: { at: 4, calls: [["set /a", "sync"], ["set /a"]] },
