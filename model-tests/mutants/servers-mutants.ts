@@ -416,9 +416,9 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
   {
     name: "a server that is cut off sends nobody away",
     story: "Its clients wait in silence while their sessions run out.",
-    file: LEASES,
-    before: "this.#sendAway(nowMs);",
-    after: ";",
+    file: LEASE_CHART,
+    before: 'after: { confirmLimit: "overdue" },',
+    after: "",
     bounds: CUT_OFF,
     killer: "SentAwayInTime",
     faults: 1,

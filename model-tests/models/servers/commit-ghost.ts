@@ -20,6 +20,8 @@ export class CommitGhost {
   readonly #committed: (txn: CommittedTxn) => void;
   readonly #isCommitted = new Set<number>();
   #voters: readonly number[];
+  /** The client's number of the request. To be replaced if clients repeat xids. */
+  numberOf = (txn: Txn): number => txn.cxid;
 
   constructor(voters: readonly number[], committed: (txn: CommittedTxn) => void) {
     this.#voters = voters;
@@ -86,7 +88,8 @@ export class CommitGhost {
   #commit(zxid: number, loggedBy: readonly number[] | null): void {
     if (this.#isCommitted.has(zxid)) return;
     this.#isCommitted.add(zxid);
-    const { sessionId, cxid, body } = this.#proposed.get(zxid)!.txn;
+    const proposed = this.#proposed.get(zxid)!.txn;
+    const { sessionId, body } = proposed;
     const configurations = [this.#voters];
     if (body.type === OpCode.reconfig) {
       this.#voters = quorumOf(parseMembership(String(body.data))!).voters;
@@ -95,8 +98,7 @@ export class CommitGhost {
     const txn: CommittedTxn = {
       zxid,
       session: formatSessionId(sessionId),
-      // The data is the client's own number of the write, which is unique even if xids repeat.
-      cxid: body.type === OpCode.setData ? Number(body.data) : cxid,
+      cxid: this.numberOf(proposed),
       kind: KINDS[body.type] ?? "write",
       path: "path" in body ? body.path : "",
       ephemeral: "ephemeral" in body && body.ephemeral,

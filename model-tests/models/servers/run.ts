@@ -16,7 +16,7 @@ import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";
 import type { Fault, FaultTarget } from "./faults.ts";
 import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
-import { type Call, FIRST_XID, ScriptedClient } from "./scripted-client.ts";
+import { type Call, FIRST_XID, numberOf, ScriptedClient } from "./scripted-client.ts";
 
 export interface Setting {
   /** Lines of zoo.cfg. */
@@ -108,6 +108,7 @@ class Run implements FaultTarget {
   constructor(setting: Setting, tell: ((line: string) => void) | undefined) {
     this.#setting = setting;
     this.#tell = tell;
+    this.#ghost.numberOf = numberOf;
     const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
     this.#ids = ids;
     this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];

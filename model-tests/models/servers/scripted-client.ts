@@ -7,6 +7,7 @@ import type { ReplyInfo } from "../../../src/client/observer.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ReconfigRequest } from "../../../src/common/protocol/records.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
@@ -50,6 +51,9 @@ const CALLS = {
   "demote s1": reconfig("server.1=s1:2888:3888:observer;2181", null),
   "promote s1": reconfig("server.1=s1:2888:3888:participant;2181", null),
 } as const satisfies Record<string, RawRequest>;
+
+/** The data of a write is its number, which is unique even if xids repeat. */
+export const numberOf = ({ body, cxid }: Txn): number => (body.type === OpCode.setData ? Number(body.data) : cxid);
 
 export type Call = keyof typeof CALLS;
 
