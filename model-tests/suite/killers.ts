@@ -80,7 +80,10 @@ export const FAMILIES: readonly Family[] = [
   { name: "joined", invariants: ["E3 ElectedIsMostRecent", "L1 AllServersConverge"], mutants: JOINED_MUTANTS },
   {
     name: "reconfig",
-    invariants: titles([...MEMBERSHIP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS, ...MEMBERSHIP_LIVENESS]),
+    invariants: [
+      ...titles([...MEMBERSHIP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS, ...MEMBERSHIP_LIVENESS]),
+      "the configuration changes twice",
+    ],
     mutants: RECONFIG_MUTANTS,
   },
   {
