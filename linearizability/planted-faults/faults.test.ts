@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { edited } from "../../src/testing/support/edited-build.ts";
+import { edited } from "../../model-tests/mutants/edited-build.ts";
 import { NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { PLANTED_FAULTS, RETURNED_BUGS } from "./faults.ts";

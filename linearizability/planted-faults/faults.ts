@@ -2,7 +2,7 @@
  * Faults that are injected into a copy of the build: one edit each, of a kind that reviews often miss. A fault run with
  * such servers must report a violation of a property that the fault affects.
  */
-import type { Edit } from "../../src/testing/support/edited-build.ts";
+import type { Edit } from "../../model-tests/mutants/edited-build.ts";
 import type { Property } from "../checker/violation.ts";
 
 export interface PlantedFault extends Edit {

@@ -6,10 +6,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { copyBuildWith } from "../../model-tests/mutants/edited-build.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { copyBuildWith } from "../../src/testing/support/edited-build.ts";
 import { checkRun } from "../checker/check-run.ts";
 import { processesLack } from "../cluster/disk/process-disks.ts";
 import { openRun } from "../history/run-folder.ts";

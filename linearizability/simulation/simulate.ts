@@ -33,6 +33,7 @@ const NEED_FOLLOWERS = ["the leader serves no clients", "old files are purged"];
 const HEAL_MS = 200;
 /** A run that takes longer than its faults by this time hangs. */
 const LONGEST_END_MS = 600_000;
+const LONGEST_RESTART_MS = 120_000;
 const FOR_GOOD_MS = 1e9;
 /** The search for an order may take so many states per znode; the witness decides in any case. */
 const SEARCH_BUDGET = 2000;
@@ -169,9 +170,12 @@ class Simulation {
       },
     });
     for (const finding of findings) cluster.monitor.fail("Progress", `${finding} ${whoWaits(cluster)}`);
+    // A write that found its disk full is repeated a while later.
+    while (cluster.servers.some(({ process }) => process.server?.storage.disk.isFull)) await this.#time.sleep(100);
     this.#recorder.end();
     cluster.monitor.finish();
     if (cluster.monitor.failures.length === 0) this.#judge(this.#recorder.take());
+    if (cluster.monitor.failures.length === 0) await this.#restartAll();
     const objection = cluster.monitor.failures.length === 0 ? await disaster?.strike() : null;
     if (objection) cluster.monitor.fail("RestoreBeginsAnew", objection);
   }
@@ -227,7 +231,7 @@ class Simulation {
   }
 
   async #requireProgress(context: WorkloadContext): Promise<void> {
-    const { seed, lasting, tickTimeMs, syncLimitTicks } = this.#schedule;
+    const { seed, lasting, faultMs, tickTimeMs, syncLimitTicks } = this.#schedule;
     const cluster = this.#cluster;
     if (lasting === null || !context.running) return;
     // A reconfig may still be under way, which would change what a quorum is.
@@ -242,11 +246,32 @@ class Simulation {
         return this.#strike(strike, context, end.signal, server);
       });
     // Servers may wait in vain for syncLimit once, and for initLimit more than once.
-    const lack = await lackOfProgress(cluster, context, core, 15_000 + 7 * syncLimitTicks * tickTimeMs);
+    const lackOfWrites = () => lackOfProgress(cluster, context, core, 15_000 + 7 * syncLimitTicks * tickTimeMs);
+    // A fault may do its harm only when it has lasted for a while.
+    const lack = (await lackOfWrites()) ?? (await context.sleep(faultMs / 4).then(lackOfWrites));
     const others = `With ${lasting} on all servers but ${core.map(({ id }) => id).join(", ")}`;
     if (lack !== null && !(lasting in NOT_SURVIVED_YET)) cluster.monitor.fail("Progress", `${others}, ${lack}`);
     end.abort();
     await Promise.all(faults);
+  }
+
+  /** Damage to a file may show only at the next start. */
+  async #restartAll(): Promise<void> {
+    const cluster = this.#cluster;
+    const { lastProcessedZxid, digest } = cluster.servers[0]!.process.server!.database;
+    this.#tell("all servers lose power, and must come back with their tree");
+    for (const server of cluster.servers) server.cutPower();
+    for (const server of cluster.servers) server.start();
+    await cluster
+      .serves(LONGEST_RESTART_MS)
+      .catch(() => cluster.monitor.fail("Progress", `After a restart: ${whoWaits(cluster)}`));
+    for (const { id, process } of cluster.servers) {
+      const { database } = process.server ?? {};
+      const isSame =
+        database?.lastProcessedZxid !== lastProcessedZxid || digest === null || database.agreesWith(digest);
+      if (!isSame)
+        cluster.monitor.fail("I9 snapshots restore the tree", `Server ${id} has another tree after a restart.`);
+    }
   }
 
   #judge(lines: readonly Line[]): void {
@@ -254,6 +279,7 @@ class Simulation {
     const { tickTimeMs, voters } = this.#schedule;
     const logs = servers.flatMap((server) => server.logs());
     const hasDamage = this.#nemeses.some((nemesis) => DAMAGE_NEMESES.includes(nemesis));
+    for (const damage of hasDamage ? [] : logs.flatMap((log) => log.damage)) monitor.fail("I8 log continuity", damage);
     // What the leaders have committed fills the gaps that snapshots and wiped disks leave in the servers' logs.
     if (voters > 1) logs.push({ ...serverLogOf(0, [logOf(monitor.ghost.txns())]), name: "what was committed" });
     const { juteMaxBuffer, localSessionsEnabled: localSessions } = servers[0]!.process.server!.config;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { edited } from "../../src/testing/support/edited-build.ts";
+import { edited } from "./edited-build.ts";
 import { SERVERS_DELETIONS } from "./servers-mutants.ts";
 
 test("the code that each mutant of whole servers deletes occurs exactly once in the build", () => {

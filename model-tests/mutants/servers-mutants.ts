@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { copyBuildWith, type Edit } from "../../src/testing/support/edited-build.ts";
 import type { Mutant } from "../checker/check.ts";
 import type { runSchedule } from "../models/servers/run.ts";
 import {
@@ -51,6 +50,7 @@ import {
   UPGRADE,
 } from "../models/servers/servers-checks.ts";
 import { type ServersBounds, serversModel } from "../models/servers/servers-model.ts";
+import { copyBuildWith, type Edit } from "./edited-build.ts";
 
 export interface Deletion extends Edit {
   readonly name: string;

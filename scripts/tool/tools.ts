@@ -10,7 +10,7 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   [
     "planted-bugs",
     [
-      "linearizability/simulation/planted-bugs.ts",
+      "linearizability/simulation/planted-bugs-main.ts",
       "measures how long the simulator needs to find bugs that are planted in the servers",
     ],
   ],

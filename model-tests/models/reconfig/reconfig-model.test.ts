@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { edited } from "../../../src/testing/support/edited-build.ts";
+import { edited } from "../../../model-tests/mutants/edited-build.ts";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
 import { runMutant } from "../../checker/run-mutants.ts";

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
+import { copyBuildWith, type Edit } from "../../model-tests/mutants/edited-build.ts";
 import { SERVERS_DELETIONS } from "../../model-tests/mutants/servers-mutants.ts";
 import { atLeast, commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { copyBuildWith, type Edit } from "../../src/testing/support/edited-build.ts";
 import { PLANTED_FAULTS, RETURNED_BUGS } from "../planted-faults/faults.ts";
 
 const BUGS: readonly (Edit & { readonly name: string })[] = [...RETURNED_BUGS, ...SERVERS_DELETIONS, ...PLANTED_FAULTS]

@@ -1,7 +1,7 @@
 /** Copies of the build with a planted fault. */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { inCheckout } from "./checkout.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 export interface Edit {
   /** File, relative to the build. */
