@@ -32,7 +32,9 @@ export class Campaign {
     let next = from;
     let goesOn = true;
     const work = async (): Promise<void> => {
-      const worker = new Worker(new URL("./worker.js", import.meta.url));
+      const worker = new Worker(new URL("./worker.js", import.meta.url), {
+        resourceLimits: { maxYoungGenerationSizeMb: 96 },
+      });
       while (goesOn && (seeds === undefined ? performance.now() < untilMs : next < from + seeds)) {
         const seed = this.#choose(Array.from({ length: seeds === undefined ? CANDIDATES : 1 }, () => next++));
         worker.postMessage(seed);
@@ -46,7 +48,8 @@ export class Campaign {
         this.#add(outcome);
         goesOn = ran(seed, outcome) && goesOn;
       }
-      await worker.terminate();
+      worker.postMessage(null);
+      await once(worker, "exit");
     };
     await Promise.all(Array.from({ length: Math.min(threads, seeds ?? threads) }, work));
   }

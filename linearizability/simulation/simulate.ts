@@ -34,6 +34,7 @@ const HEAL_MS = 200;
 /** A run that takes longer than its faults by this time hangs. */
 const LONGEST_END_MS = 600_000;
 const LONGEST_RESTART_MS = 120_000;
+const LONGEST_SESSION_MS = 15_000;
 const FOR_GOOD_MS = 1e9;
 /** The search for an order may take so many states per znode; the witness decides in any case. */
 const SEARCH_BUDGET = 2000;
@@ -103,7 +104,7 @@ class Simulation {
       observers: voters === 1 ? 0 : observers,
       settings: [
         ...[`tickTime=${tickTimeMs}`, `syncLimit=${syncLimitTicks}`, `initLimit=${2 * syncLimitTicks}`],
-        ...["minSessionTimeout=1000", "maxSessionTimeout=30000", "maxClientCnxns=0", "preAllocSize=16"],
+        ...["minSessionTimeout=1000", `maxSessionTimeout=${LONGEST_SESSION_MS}`, "maxClientCnxns=0", "preAllocSize=16"],
         ...needed.map(([key, value]) => `${key}=${value}`),
         ...features.filter((name) => voters > 2 || !NEED_FOLLOWERS.includes(name)).flatMap((name) => FEATURES[name]!),
       ],
@@ -170,6 +171,7 @@ class Simulation {
       },
     });
     for (const finding of findings) cluster.monitor.fail("Progress", `${finding} ${whoWaits(cluster)}`);
+    if (findings.length === 0) await this.#awaitExpiries();
     // A write that found its disk full is repeated a while later.
     while (cluster.servers.some(({ process }) => process.server?.storage.disk.isFull)) await this.#time.sleep(100);
     this.#recorder.end();
@@ -253,6 +255,15 @@ class Simulation {
     if (lack !== null && !(lasting in NOT_SURVIVED_YET)) cluster.monitor.fail("Progress", `${others}, ${lack}`);
     end.abort();
     await Promise.all(faults);
+  }
+
+  /** All clients are gone. Those that could not close their sessions leave them to expire. */
+  async #awaitExpiries(): Promise<void> {
+    const { servers, monitor } = this.#cluster;
+    const left = () => Math.max(...servers.map(({ process }) => process.server?.database.sessions.size ?? 0));
+    for (const untilMs = this.#time.nowMs() + 2 * LONGEST_SESSION_MS; left() > 0; await this.#time.sleep(100))
+      if (this.#time.nowMs() > untilMs)
+        return monitor.fail("S8 sessions without a client expire", `${left()} sessions outlive all clients.`);
   }
 
   /** Damage to a file may show only at the next start. */

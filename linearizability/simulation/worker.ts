@@ -1,6 +1,12 @@
-/** A thread of `npm run simulate`: receives seeds, and answers with their outcomes. */
+/** A thread of `npm run simulate`: receives seeds, and answers with their outcomes. null ends it. */
 import { parentPort } from "node:worker_threads";
 import { scheduleOf } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
-parentPort!.on("message", async (seed: number) => parentPort!.postMessage(await simulate(scheduleOf(seed))));
+// Clients get thousands of errors, and a failure is replayed anyway.
+Error.stackTraceLimit = 0;
+
+parentPort!.on("message", async (seed: number | null) => {
+  if (seed === null) parentPort!.close();
+  else parentPort!.postMessage(await simulate(scheduleOf(seed)));
+});

@@ -6,6 +6,7 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ["replay", ["model-tests/conformance/replay/main.ts", "replay a counterexample on real servers"]],
   ["traces", ["model-tests/conformance/traces/main.ts", "check recorded traces against the charts"]],
   ["chart-coverage", ["scripts/chart-coverage/main.ts", "measure which transitions the checks take"]],
+  ["mutation-score", ["scripts/mutation/main.ts", "measure which share of random mutants the checks kill"]],
   ["fuzz", ["test/fuzz/main.ts", "send requests with hostile sizes, counts and orders"]],
   [
     "planted-bugs",
