@@ -1,8 +1,9 @@
 /** Membership changes by a client's reconfig while the ensemble serves. */
 import { expect, test } from "vitest";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
+import { hasListedRole } from "../models/servers/commit-ghost.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { World } from "./world.ts";
+import { configOf, World } from "./world.ts";
 
 const OPTIONS = {
   tickTimeMs: 200,
@@ -292,4 +293,53 @@ test("if a leader removes itself and the last server crashes just then, that one
     await world.get(writing);
     expect(world.complaints()).toEqual([]);
   }
+});
+
+/** Each step takes a millisecond, so that a test can crash a server after each one. */
+const IN_STEPS = {
+  ...OPTIONS,
+  config: `${OPTIONS.config}\nstandaloneEnabled=false`,
+  network: { minDelayMs: 1, maxDelayMs: 1 },
+  disk: { minDelayMs: 1, maxDelayMs: 1 },
+};
+
+test.each([1, 2])("two voters serve again if both crash while server %i becomes an observer", async (demoted) => {
+  for (let ms = 0.5; ms < 10; ms++) {
+    const world = new World({ seed: 1, servers: 2, ...IN_STEPS });
+    world.start();
+    await world.until(() => world.serving().length === 2, 10_000);
+    const zk = clientOf(world, 2);
+    await world.get(zk.create("/a"));
+    zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
+    await world.run(ms);
+    for (const server of world.servers) server.crash(true);
+    world.start();
+    const serves = () => world.serving().length === 2 && world.servers.every(({ server }) => hasListedRole(server!));
+    expect(await world.until(serves, 30_000), `after ${ms} ms`).toBe(true);
+    expect(world.complaints()).toEqual([]);
+  }
+});
+
+test("an observer that has missed its promotion votes for a leader that needs it", async () => {
+  const world = new World({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  world.server(3).crash(true);
+  await world.get(clientOf(world, 2).reconfig({ joining: [member(3)] }));
+  await world.run(100);
+  world.server(2).crash(true);
+  world.server(3).start();
+  expect(await world.until(() => world.leader()?.id === 1 && world.serving().length === 2, 30_000)).toBe(true);
+  expect(votersOf(world, 3)).toEqual([1, 2, 3]);
+  expect(world.complaints()).toEqual([]);
+});
+
+test("a server that only its own file lists as an observer follows, without a new election each time", async () => {
+  const world = new World({ seed: 1, servers: 3, ...OPTIONS, config: "" });
+  world.server(3).configure(configOf(3, [1, 2, 3], { servers: 2, ...OPTIONS }));
+  world.start();
+  await world.run(3000);
+  const { member, counters } = world.server(3).server!;
+  expect(member.peer.state).toBe("following.broadcast");
+  expect(counters.elections).toBeLessThan(3);
 });

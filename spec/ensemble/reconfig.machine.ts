@@ -29,7 +29,7 @@ export type ReconfigEvent =
   | {
       readonly type: "APPLIED" | "ESTABLISHED";
       readonly role: "leader" | "follower" | "observer";
-      /** How the present configuration lists this server. */
+      /** How the present configuration lists this server. At ESTABLISHED, the leader's counts too. */
       readonly listed: LearnerKind | null;
     };
 

@@ -28,8 +28,8 @@ export interface Answer {
 export interface ServiceWorld {
   /** Every txn that an established leader has applied, in zxid order. */
   readonly log: readonly CommittedTxn[];
-  /** Each established epoch, with the zxids of its initial history. */
-  readonly epochs: readonly { readonly epoch: number; readonly history: readonly number[] }[];
+  /** Each established epoch, with its leader and the zxids of its initial history. */
+  readonly epochs: readonly { readonly epoch: number; readonly leader: number; readonly history: readonly number[] }[];
   readonly clients: readonly {
     readonly session: string;
     readonly phase: string;
@@ -154,6 +154,16 @@ export const SERVICE_INVARIANTS = [
       log.every(
         ({ ephemeral, session, zxid }) =>
           !ephemeral || log.some((txn) => txn.kind === "open" && txn.session === session && txn.zxid < zxid),
+      ),
+  },
+  {
+    id: "P11",
+    name: "OnlyVotersPropose",
+    // With a longer history and no vote, it could block every election.
+    sentence: "A leader makes no txn after the reconfig that takes its vote.",
+    holds: ({ log, epochs }: Pick<ServiceWorld, "log" | "epochs">) =>
+      epochs.every(({ epoch, leader }) =>
+        log.every(({ zxid, configurations: [voters] }) => epochOf(zxid as Zxid) !== epoch || voters?.includes(leader)),
       ),
   },
 ] as const;

@@ -60,7 +60,8 @@ export type PeerEvent =
   /** The set of voters has changed. */
   | { readonly type: "MEMBERSHIP_CHANGED"; readonly quorum: QuorumConfig; readonly kind: LearnerKind }
   // election
-  | { readonly type: "ELECTED"; readonly leader: ServerId }
+  /** `countsOnSelf`: this server is a voter in a configuration of which that leader needs a quorum. */
+  | { readonly type: "ELECTED"; readonly leader: ServerId; readonly countsOnSelf?: true }
   /** No leader was found for long, and everything in this server's tree is committed. Only with readonlymode.enabled. */
   | { readonly type: "LEADER_MISSED" }
   // learner side
@@ -179,7 +180,8 @@ export const peerSetup = setup({
   guards: {
     standalone: ({ context }) => context.standalone,
     electedSelf: ({ context, event }) => event.type === "ELECTED" && event.leader === context.self,
-    observer: ({ context }) => context.kind === "observer",
+    // A leader that has not heard of the commit of a reconfig still needs the voters of the old configuration.
+    observer: ({ context, event }) => context.kind === "observer" && !(event.type === "ELECTED" && event.countsOnSelf),
     treeInDoubt: ({ context }) => context.treeInDoubt,
     newerEpoch: ({ context, event }) => event.type === "LEADERINFO" && event.epoch > context.acceptedEpoch,
     /** This server was already in this epoch and lost the link; its promise must not count twice. */

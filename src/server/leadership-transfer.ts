@@ -174,6 +174,7 @@ export class LeadershipTransfer {
     const { member, config } = this.#options;
     const { leaderRole: leader, quorum } = member;
     if (leader?.primary == null) return "this server does not lead";
+    if (!leader.primary.mayPropose) return "a reconfig takes this server's vote, so it steps down by itself";
     if (successor === config.serverId) return `server ${successor} already leads`;
     if (!isVoter(quorum, successor)) return `server ${successor} is not a voting member of this ensemble`;
     if (!canLead(quorum, successor)) return `server ${successor} cannot be elected: its weight is 0`;

@@ -73,7 +73,7 @@ export class CommitGhost {
     // An operator may have restarted the servers with other members.
     if (!server.config.reconfigEnabled) this.#voters = server.member.quorum.voters;
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
-    this.epochs.push({ epoch, history });
+    this.epochs.push({ epoch, leader: serverId, history });
     for (const zxid of history) this.#commit(zxid, null);
   }
 

@@ -1,6 +1,6 @@
 /** Production's client core with a script. It remembers what it was told, for the invariants. */
 import type { Answer } from "../../../spec/invariants/service.invariants.ts";
-import { formatSessionId, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { formatSessionId, formatZxid, type LearnerKind, type Zxid } from "../../../spec/vocabulary.ts";
 import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import { Request } from "../../../src/client/connection/request.ts";
 import type { ReplyInfo } from "../../../src/client/observer.ts";
@@ -33,6 +33,8 @@ const reconfig = (joiningServers: string | null, leavingServers: string | null):
   (writer) => ReconfigRequest.write(writer, { joiningServers, leavingServers, newMembers: null, curConfigId: -1 }),
 ];
 const leave = (id: number): RawRequest => reconfig(null, `${id}`);
+const listAs = (kind: LearnerKind, ...ids: number[]): RawRequest =>
+  reconfig(ids.map((id) => `server.${id}=s${id}:2888:3888:${kind};2181`).join(), null);
 
 const CALLS = {
   "create /a": create("/a"),
@@ -48,8 +50,10 @@ const CALLS = {
   "remove s1": leave(1),
   "remove s2": leave(2),
   "remove s3": leave(3),
-  "demote s1": reconfig("server.1=s1:2888:3888:observer;2181", null),
-  "promote s1": reconfig("server.1=s1:2888:3888:participant;2181", null),
+  "demote s1": listAs("observer", 1),
+  "demote s1 and s2": listAs("observer", 1, 2),
+  "demote s2 and s3": listAs("observer", 2, 3),
+  "promote s1": listAs("participant", 1),
 } as const satisfies Record<string, RawRequest>;
 
 /** The data of a write is its number, which is unique even if xids repeat. */

@@ -12,6 +12,7 @@ import {
   stop,
   transfer,
 } from "./faults.ts";
+import type { Call } from "./scripted-client.ts";
 import { type ServersBounds, serversModel } from "./servers-model.ts";
 
 const IDS = [1, 2, 3];
@@ -195,6 +196,21 @@ const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBoun
 export const SHRINK = reconfig("reconfig to one", [["remove s2"], ["remove s1"]]);
 const WITHOUT_LEADER = reconfig("reconfig without the leader", [["remove s3"]]);
 export const OTHER_ROLE = reconfig("reconfig of a role", [["demote s1"], ["promote s1"], ["demote s1"]]);
+
+/** The old configuration has no quorum without a server that becomes an observer. */
+const demotion = (name: string, call: Call, ...downMs: number[]): ServersBounds => ({
+  ...reconfig(name, [[call]]),
+  stages: [{ withinMs: BUSY_MS, faults: IDS.flatMap((id) => downMs.map((ms) => crash(id, ms))) }],
+});
+export const FOLLOWERS_DEMOTED = demotion("reconfig demotes followers", "demote s1 and s2", 10);
+export const LEADER_DEMOTED = demotion("reconfig demotes the leader", "demote s2 and s3", 10, SHORT_MS);
+
+export const REMOVED_LEADER_TRANSFERS: ServersBounds = {
+  ...WITHOUT_LEADER,
+  name: "reconfig and transfer",
+  stages: [{ withinMs: BUSY_MS, faults: [transfer(1), stop(3)] }],
+  goals: ["a reconfig is committed", "s1 leads"],
+};
 
 const IDLE = { at: 2, calls: [] } as const;
 const TWO_WRITES = [["set /a"], ["set /a"]] as const;
@@ -542,6 +558,9 @@ export const SERVERS_CHECKS: readonly Check[] = [
   SHRINK,
   WITHOUT_LEADER,
   OTHER_ROLE,
+  FOLLOWERS_DEMOTED,
+  LEADER_DEMOTED,
+  REMOVED_LEADER_TRANSFERS,
   SLOW_MOVE,
   MOVE_IN_TRANSFER,
   NEW_SESSION,

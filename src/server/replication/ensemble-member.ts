@@ -337,7 +337,9 @@ export class EnsembleMember {
       elected: (leader) => {
         counters.elections++;
         if (leader !== config.serverId) this.#earlyLearners.close();
-        this.peer.send({ type: "ELECTED", leader });
+        // Only with reconfigEnabled does every observer keep a log, and return to its role afterwards.
+        const countsOnSelf = config.reconfigEnabled && this.#electionPort.countsOnSelf(leader);
+        this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
       },
       outvoted: () => this.#peer.outvoted(),
       charts: new ChartRunners({
@@ -377,7 +379,7 @@ export class EnsembleMember {
     const { config, effects } = this.#options;
     return {
       connect: (leader: ServerId) => {
-        const master = this.#reconfiguration.kind === "observer" ? this.observed.choose(leader) : leader;
+        const master = this.peer.matches("observing") ? this.observed.choose(leader) : leader;
         this.learnsFrom = master;
         const socket = this.#connect(master, master === leader ? null : config.observerMasterPort);
         if (socket === null) return null;

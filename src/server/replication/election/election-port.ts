@@ -57,7 +57,12 @@ export class ElectionPort implements RoleNotifications {
     const { tracer, messages, membership } = this.#options;
     tracer?.voted(to, state, vote);
     messages.record(true, to, notificationText(state, vote.leader), vote.zxid);
-    this.channels.send(to, { state, vote, version: NOTIFICATION_VERSION, config: membership.text });
+    this.channels.send(to, { state, vote, version: NOTIFICATION_VERSION, config: membership.newLeaderText });
+  }
+
+  /** Whether this server votes in a configuration that the peer has sent and that differs from the own one. */
+  countsOnSelf(peer: ServerId): boolean {
+    return this.#configurations.votersOf(peer).includes(this.#options.config.serverId);
   }
 
   #openChannels(): ElectionChannels {

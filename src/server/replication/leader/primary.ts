@@ -110,7 +110,7 @@ export class Primary implements Upstream {
   submit(request: WriteRequest): void {
     if (this.#held !== null) return void this.#held.push(this.submit.bind(this, copyOf(request)));
     const { environment, counters, reconfig } = this.#options;
-    if (!reconfig.admitsWrite() || (this.broadcast.exhausted && !this.#startNextEpoch())) return;
+    if (!this.mayPropose || (this.broadcast.exhausted && !this.#startNextEpoch())) return;
     const zxid = this.broadcast.nextZxid();
     const { txn, entry, exceeded } = this.#prepare.prepare(request, zxid, environment.wallMs());
     if (exceeded !== null) {
@@ -147,6 +147,11 @@ export class Primary implements Upstream {
       // Submitting this request has ended the role.
       if (exhausted && this.mode === "leader") return;
     }
+  }
+
+  /** false if a reconfig takes this leader's vote. That cannot begin during a pause, because the reconfig waits too. */
+  get mayPropose(): boolean {
+    return this.#options.reconfig.admitsWrite();
   }
 
   /** Creates the next txn, which changes nothing. The caller must have it proposed, or end the epoch. */
@@ -186,7 +191,7 @@ export class Primary implements Upstream {
    */
   revalidateFor(owner: ServerId, sessionId: SessionId, timeoutMs: number, answer: (valid: boolean) => void): void {
     if (this.#held !== null) return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
-    if (!this.#options.reconfig.admitsWrite()) return;
+    if (!this.mayPropose) return;
     const valid = this.tracker.revalidate(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
     if (this.mode === "standalone") return answer(valid);
     if (this.broadcast.exhausted) return this.#leadership.exhausted();

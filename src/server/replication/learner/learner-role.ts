@@ -40,6 +40,7 @@ export interface LearnerState {
 
 export class LearnerRole implements Upstream {
   readonly serverId: ServerId;
+  readonly mode: "follower" | "observer";
   readonly connection: LeaderConnection;
   protected readonly world: RoleWorld<LearnerParts>;
   protected readonly chart: PeerChart;
@@ -57,6 +58,7 @@ export class LearnerRole implements Upstream {
     this.world = world;
     this.chart = chart;
     this.serverId = world.self;
+    this.mode = chart.matches("observing") ? "observer" : "follower";
     this.connection = new LeaderConnection(link, {
       self: world.self,
       event: (event) => chart.send(event),
@@ -84,10 +86,6 @@ export class LearnerRole implements Upstream {
       this.broadcast = this.#newBroadcast();
       this.broadcast.resume(broadcast);
     }
-  }
-
-  get mode(): "follower" | "observer" {
-    return this.world.kind === "observer" ? "observer" : "follower";
   }
 
   /** The leader's configuration, which differs from this server's while servers are restarted with another one. */
@@ -240,7 +238,7 @@ export class LearnerRole implements Upstream {
   }
 
   #newBroadcast(): LearnerBroadcast {
-    const { parts, log, state, kind } = this.world;
+    const { parts, log, state } = this.world;
     const { observers } = this;
     const deliver = (zxid: Zxid, entry: Buffer): void => state.deliver(zxid, entry);
     const deliverToAll = (zxid: Zxid, entry: Buffer): void => {
@@ -251,7 +249,7 @@ export class LearnerRole implements Upstream {
       log: (zxid, entry) => log.append(zxid, entry),
       deliver: observers === null ? deliver : deliverToAll,
       ack: (zxid) => {
-        if (kind === "participant") this.connection.ack(zxid);
+        if (this.mode === "follower") this.connection.ack(zxid);
       },
       broken: (reason) => this.#broken(reason),
     });

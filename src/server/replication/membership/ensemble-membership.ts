@@ -101,12 +101,12 @@ export class EnsembleMembership {
     return this.#quorum;
   }
 
-  /** Text of the configuration as in /zookeeper/config and notifications. */
+  /** Text of the configuration as in /zookeeper/config. */
   get text(): string {
     return this.#text;
   }
 
-  /** Text of the configuration for a leader's NEWLEADER. */
+  /** Text of the configuration for NEWLEADER and notifications, with the earlier ones that still decide. */
   get newLeaderText(): string {
     return this.#text + this.#joint.addition(this.#own);
   }

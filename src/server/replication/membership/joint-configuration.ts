@@ -11,8 +11,8 @@
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 
 /**
- * Marks the additional configurations that an epoch needs in a leader's NEWLEADER. Apache ZooKeeper treats it as a
- * comment.
+ * Marks the additional configurations that an epoch needs, in NEWLEADER and in notifications. Apache ZooKeeper treats it
+ * as a comment.
  */
 const ALSO = "#also=";
 
@@ -53,8 +53,7 @@ export class JointConfiguration {
 
   /** The leader's history is complete on this server; NEWLEADER contained the leader's configuration. */
   promised(leaders: QuorumConfig, newLeaderText: string): void {
-    const line = newLeaderText.split("\n").find((one) => one.startsWith(ALSO));
-    this.#configurations = [leaders, ...(parseConfigurations(line?.slice(ALSO.length) ?? null) ?? [])];
+    this.#configurations = [leaders, ...additionsIn(newLeaderText)];
   }
 
   /**
@@ -72,11 +71,17 @@ export class JointConfiguration {
     this.#configurations = [own];
   }
 
-  /** Text that a leader appends to its configuration in NEWLEADER. */
+  /** Text that a server appends to its configuration when it sends it. */
   addition(own: QuorumConfig): string {
     const besides = this.besides(own);
     return besides.length === 0 ? "" : `\n${ALSO}${JSON.stringify(besides)}`;
   }
+}
+
+/** The configurations of an `addition` in this text. */
+export function additionsIn(text: string): readonly QuorumConfig[] {
+  const line = text.split("\n").find((one) => one.startsWith(ALSO));
+  return parseConfigurations(line?.slice(ALSO.length) ?? null) ?? [];
 }
 
 /** Parses the configurations of a note; null if there is no valid one, as after a write by Apache ZooKeeper. */

@@ -12,7 +12,7 @@ import {
   type ReconfigHot,
   reconfigMachine,
 } from "../../../../spec/ensemble/reconfig.machine.ts";
-import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
@@ -100,9 +100,11 @@ export class LiveReconfiguration {
     if (this.#enabled) this.chart.start();
   }
 
-  /** This server's role in the present configuration; a server that is not in it follows without a vote. */
+  /** This server observes only if no configuration that may decide has it as a voter. If it is not listed, it follows. */
   get kind(): LearnerKind {
-    return this.#enabled ? (this.#listed ?? "participant") : this.#options.config.peerType;
+    const { config, membership } = this.#options;
+    if (!this.#enabled) return config.peerType;
+    return isVoter(membership.quorum, config.serverId) ? "participant" : (this.#listed ?? "participant");
   }
 
   /** The configuration of the reconfig that is under way, or null. */
@@ -142,9 +144,9 @@ export class LiveReconfiguration {
         if (this.#enabled) this.#adopt(text);
       },
       established: (epoch) => {
-        this.#established();
         const note = membership.established();
         if (note !== null) storage.writeNote(epoch, note);
+        this.#established();
       },
       roleEnded: () => {
         this.#send({ type: "ROLE_ENDED", next: this.#logged });
@@ -211,7 +213,8 @@ export class LiveReconfiguration {
     if (!this.#enabled) return;
     this.#writeConfigNode();
     this.#notifyHost();
-    this.#reached("ESTABLISHED");
+    // If only this server's file makes it an observer, it stays a follower: the leader would count on it again.
+    this.#reached("ESTABLISHED", this.#listed && this.kind);
   }
 
   get #listed(): LearnerKind | null {
@@ -223,10 +226,10 @@ export class LiveReconfiguration {
     if (this.#enabled) this.chart.send(event);
   }
 
-  #reached(type: "APPLIED" | "ESTABLISHED"): void {
+  #reached(type: "APPLIED" | "ESTABLISHED", listed: LearnerKind | null): void {
     const { peer } = this.#options.member;
     const role = peer.matches("leading") ? "leader" : peer.matches("observing") ? "observer" : "follower";
-    this.#send({ type, role, listed: this.#listed });
+    this.#send({ type, role, listed });
   }
 
   #perform(effect: ReconfigEffect): void {
@@ -282,7 +285,7 @@ export class LiveReconfiguration {
     // A leader's initial history is committed when its epoch is established, and not before.
     const synchronizes = member.roles.learner?.history != null;
     const note = membership.activate(configuration, !appliesUncommitted && !synchronizes);
-    this.#reached("APPLIED");
+    this.#reached("APPLIED", this.#listed);
     if (appliesUncommitted) return;
     const removed = this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
     report({ level: "info", message: `the configuration has changed${removed}`, data: { configuration } });

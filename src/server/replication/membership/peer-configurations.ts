@@ -13,6 +13,7 @@ import {
   quorumOf,
 } from "../../config/ensemble/membership.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
+import { additionsIn } from "./joint-configuration.ts";
 
 interface PeerConfiguration {
   readonly text: string;
@@ -42,6 +43,12 @@ export class PeerConfigurations {
     const quorum = this.#compare(from, text);
     this.#latest.set(from, { text, ours, quorum });
     return quorum;
+  }
+
+  /** The voters in all configurations of the peer's last notification; none if it had just this server's. */
+  votersOf(peer: ServerId): readonly ServerId[] {
+    const latest = this.#latest.get(peer);
+    return latest === undefined ? [] : [latest.quorum, ...additionsIn(latest.text)].flatMap((it) => it?.voters ?? []);
   }
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
