@@ -83,6 +83,7 @@ export const FAMILIES: readonly Family[] = [
     invariants: [
       ...titles([...MEMBERSHIP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS, ...MEMBERSHIP_LIVENESS]),
       "the configuration changes twice",
+      "Recovers",
     ],
     mutants: RECONFIG_MUTANTS,
   },
