@@ -81,7 +81,9 @@ const LAYERS = {
     ],
   },
   // The same workloads, nemeses and checker with servers in this process.
-  "linearizability/simulation": { imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"] },
+  "linearizability/simulation": {
+    imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
+  },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },

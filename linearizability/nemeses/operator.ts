@@ -41,15 +41,19 @@ const transferLeadership: Nemesis = {
 
 const reconfig: Nemesis = {
   name: "reconfig",
-  about: "a server is removed by reconfig while the ensemble serves, restarted, and added again; not with partitions",
+  about: "a server is removed or made an observer by reconfig, restarted, and brought back; not with partitions",
   kind: "process",
   settings: { reconfigEnabled: "true", skipACL: "yes" },
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
   strike: async (context, holdMs) => {
     const member = await context.victim();
     const { id } = member;
-    await context.fault([id], `server ${id} removed by reconfig, and added again`, {
-      inject: () => reconfigured(context, member, { leaving: [String(id)] }),
+    const line = context.cluster.memberLine(member);
+    const other = line.includes("observer") ? "participant" : "observer";
+    const changesRole = context.random.chance(0.4);
+    const change = changesRole ? { joining: [line.replace(/participant|observer/, other)] } : { leaving: [String(id)] };
+    await context.fault([id], `server ${id} ${changesRole ? `made ${other}` : "removed"} by reconfig, and back`, {
+      inject: () => reconfigured(context, member, change),
       during: async () => {
         await context.hold(holdMs / 3);
         member.heldDown = true;
@@ -59,7 +63,7 @@ const reconfig: Nemesis = {
       },
       heal: async () => {
         startAll([member]);
-        await reconfigured(context, member, { joining: [context.cluster.memberLine(member)] });
+        await reconfigured(context, member, { joining: [line] });
       },
     });
   },

@@ -110,7 +110,14 @@ export function scheduleOf(seed: number): Schedule {
     ),
     costly: fc.oneof({ weight: 15, arbitrary: fc.constant([]) }, { weight: 1, arbitrary: fc.subarray(COSTLY) }),
     // The rare states are those of a change of the leader.
-    upheaval: fc.constantFrom("kill-leader", "kill-leader", "leadership-transfer", "lost-writes", "reset-one"),
+    upheaval: fc.constantFrom(
+      "kill-leader",
+      "kill-leader",
+      "leadership-transfer",
+      "lost-writes",
+      "reset-one",
+      "reconfig",
+    ),
     aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
   });
   const { pace, nemeses, costly, upheaval, aimed } = draw(swarm, ~seed);
