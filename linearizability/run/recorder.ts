@@ -32,6 +32,8 @@ export interface Counts {
 export class Recorder {
   readonly tally = new Tally();
   readonly counts: Counts = { invoked: 0, ok: 0, fail: 0, info: 0, events: 0, expired: 0, faults: 0 };
+  /** Receives each line as soon as it is known. */
+  observed: (line: Line) => void = () => {};
   readonly #time: Time;
   readonly #startedMs: number;
   #slots: Slot[] = [];
@@ -121,6 +123,7 @@ export class Recorder {
     }
     this.#lines++;
     this.tally.line(line);
+    this.observed(line);
     return line;
   }
 }

@@ -2,16 +2,20 @@
  * Watches simulated servers for what no client can see: the invariants of `spec/` about commits and about servers without
  * a leader, and the servers' own complaints. The history checker evaluates the invariants about clients.
  */
+
 import { CommitGhost } from "../../model-tests/models/servers/commit-ghost.ts";
 import { byName } from "../../spec/invariants/by-name.ts";
+import { CLIENT_INVARIANTS } from "../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Report } from "../../src/common/io/environment.ts";
 import { isServed } from "../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { Line } from "../history/format.ts";
 
 const HAS_QUORUM = byName(SERVICE_INVARIANTS, "CommitHasQuorum")[0]!;
 const IS_KEPT = byName(SERVICE_INVARIANTS, "CommittedIsKept")[0]!;
+const IS_COMMITTED = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
 const LETS_GO = byName(SERVICE_INVARIANTS, "LeaderlessServerLetsGo")[0]!;
 
 export interface Failure {
@@ -60,6 +64,19 @@ export class Monitor {
     const leaderlessMs = Math.floor(nowMs - sinceMs);
     if (LETS_GO.holds({ servers: [{ leaderlessMs, clients }] })) return;
     this.#violated(LETS_GO, `server ${server.config.serverId} has ${clients} clients after ${leaderlessMs} ms`);
+  }
+
+  /** Most txns that are shown too early are committed a moment later, so the history alone would not tell. */
+  recorded(line: Line): void {
+    const { committedZxid } = this.ghost;
+    // A standalone server has no epochs, and is not watched.
+    if (committedZxid === 0 || !("zxid" in line && "proc" in line)) return;
+    if (IS_COMMITTED.holds({ committedZxid, clients: [{ seenZxid: line.zxid, wentBack: false }] })) return;
+    const [seen, committed] = [line.zxid, committedZxid].map((zxid) => formatZxid(zxid as Zxid));
+    this.#violated(
+      IS_COMMITTED,
+      `server ${line.server} shows ${seen} to p${line.proc} when only ${committed} is committed`,
+    );
   }
 
   /** `isExcused`: whether a fault of the server's disk explains errors. */

@@ -31,6 +31,7 @@ import { VirtualTime } from "./virtual-time.ts";
 /** Without followers, nobody would serve clients, or no log would have the whole history. */
 const NEED_FOLLOWERS = ["the leader serves no clients", "old files are purged"];
 const HEAL_MS = 200;
+const STIRRED_CLIENTS = 4;
 /** A run that takes longer than its faults by this time hangs. */
 const LONGEST_END_MS = 600_000;
 const LONGEST_RESTART_MS = 120_000;
@@ -183,7 +184,7 @@ class Simulation {
   }
 
   async #strikeAll(context: WorkloadContext): Promise<void> {
-    const { strikes, faultMs } = this.#schedule;
+    const { strikes, faultMs, networkMs, diskMs } = this.#schedule;
     const time = this.#time;
     const end = new AbortController();
     const begun: Promise<void>[] = [];
@@ -199,8 +200,15 @@ class Simulation {
         });
       this.#traps.set(state, [...(this.#traps.get(state) ?? []), spring]);
     };
+    const stirred = (strike: Strike): void => {
+      const random = new Random(~strike.seed);
+      context.stir(random, STIRRED_CLIENTS);
+      time.woken();
+      // A write through a follower takes about so long.
+      time.clock.after(random.next() * (3 * networkMs + diskMs), () => begin(strike));
+    };
     for (const strike of strikes)
-      time.clock.after(strike.atMs, () => (strike.when === undefined ? begin(strike) : trap(strike, strike.when)));
+      time.clock.after(strike.atMs, () => (strike.when === undefined ? stirred(strike) : trap(strike, strike.when)));
     await context.sleep(faultMs);
     end.abort();
     await Promise.all(begun);

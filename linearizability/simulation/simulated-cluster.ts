@@ -60,6 +60,7 @@ export class SimulatedCluster implements Testbed {
     this.time = time;
     this.ids = Array.from({ length: voters + observers }, (_, index) => index + 1);
     this.monitor = new Monitor(this.ids.slice(0, voters));
+    recorder.observed = (line) => this.monitor.recorded(line);
     this.network = new SimulatedNetwork(this.ids, { clock: time.clock, random, delayMs: upTo(networkMs) });
     this.servers = this.ids.map(
       (id) =>

@@ -37,6 +37,7 @@ export interface PrivateLinks {
 
 /** Interval in ms at which a group of clients may grow. */
 const JOIN_EVERY_MS = 1000;
+const BUSY_PER_SECOND = 10;
 
 export class WorkloadContext {
   readonly load: number;
@@ -45,6 +46,8 @@ export class WorkloadContext {
   readonly #options: WorkloadContextOptions;
   readonly #stop = new AbortController();
   readonly #clients = new Set<RecordedClient>();
+  /** Paced clients that wait for their next turn, with their rates. */
+  readonly #resting = new Map<() => void, number>();
 
   constructor(options: WorkloadContextOptions) {
     this.#options = options;
@@ -154,10 +157,28 @@ export class WorkloadContext {
     let nextMs = this.time.nowMs() + random.next() * everyMs;
     while (this.running && client.alive) {
       const lateMs = this.time.nowMs() - nextMs;
-      if (lateMs < 0) await this.sleep(-lateMs);
-      nextMs = Math.max(nextMs, this.time.nowMs() - everyMs) + everyMs * (0.5 + random.next());
+      if (lateMs < 0) await this.#rest(-lateMs, perSecond);
+      nextMs =
+        Math.min(this.time.nowMs(), Math.max(nextMs, this.time.nowMs() - everyMs)) + everyMs * (0.5 + random.next());
       await attempt(act);
     }
+  }
+
+  /** Lets some paced clients act at once, the busy ones rather, so that a fault meets requests even under a light load. */
+  stir(random: Random, count: number): void {
+    for (const [wake, perSecond] of random.shuffled([...this.#resting]).slice(0, count))
+      if (random.chance(perSecond / BUSY_PER_SECOND)) wake();
+  }
+
+  #rest(ms: number, perSecond: number): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#resting.delete(wake);
+        resolve();
+      };
+      this.#resting.set(wake, perSecond);
+      void this.sleep(ms).then(wake);
+    });
   }
 }
 

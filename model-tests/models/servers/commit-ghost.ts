@@ -20,6 +20,7 @@ export class CommitGhost {
   readonly #committed: (txn: CommittedTxn) => void;
   readonly #isCommitted = new Set<number>();
   #voters: readonly number[];
+  #lastEpoch = 0;
   /** The client's number of the request. To be replaced if clients repeat xids. */
   numberOf = (txn: Txn): number => txn.cxid;
 
@@ -29,7 +30,7 @@ export class CommitGhost {
   }
 
   get committedZxid(): number {
-    return Math.max(this.log.at(-1)?.zxid ?? 0, ...this.epochs.map(({ epoch }) => epoch * 2 ** 32));
+    return Math.max(this.log.at(-1)?.zxid ?? 0, this.#lastEpoch * 2 ** 32);
   }
 
   /** The voters after the last committed txn. */
@@ -74,6 +75,7 @@ export class CommitGhost {
     if (!server.config.reconfigEnabled) this.#voters = server.member.quorum.voters;
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
     this.epochs.push({ epoch, leader: serverId, history });
+    this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
     for (const zxid of history) this.#commit(zxid, null);
   }
 
