@@ -1,9 +1,11 @@
 /** Once a session has been answered on a newer connection, nothing from an older one takes effect (decision 9). */
+
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { ConnectResponse } from "../../src/common/protocol/records.ts";
+import { Primary } from "../../src/server/replication/leader/primary.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
 import { SessionOpening } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
@@ -195,3 +197,34 @@ test("a client that returns is not answered before a quorum has its move", async
   for (const server of others) server.resume();
   expect(await client(SET_OLD)).toHaveLength(2);
 });
+
+test.for([true, false])(
+  "a write that an observer master has dropped takes no answer from a later one; the leader records moves: %s",
+  async (recorded) => {
+    const world = await ensemble(1);
+    const observer = world.server(6);
+    const master = world.server(observer.server!.member.learnsFrom!);
+    const old = await dial(world, master);
+    const sessionId = sessionIn(await old(greeting(0n)));
+    if (!recorded) {
+      const { revalidateFor } = Primary.prototype;
+      const apache = vi.spyOn(Primary.prototype, "revalidateFor");
+      apache.mockImplementation(function (this: Primary, owner, id, timeoutMs, answer) {
+        if (id === sessionId) answer(this.tracker.revalidate(id, timeoutMs, owner, world.clock.nowMs));
+        else revalidateFor.call(this, owner, id, timeoutMs, answer);
+      });
+      onTestFinished(() => apache.mockRestore());
+    }
+    world.leader()!.pause();
+    await (await dial(world, observer))(greeting(sessionId));
+    await old(SET_OLD);
+    world.leader()!.resume();
+    await world.run(100);
+
+    const returned = await dial(world, master);
+    await returned(greeting(sessionId, master.server!.database.lastProcessedZxid));
+    const replies = await returned(request(3, ...op.create("/n-", { flags: 2 })));
+    // Under Apache's leader, the server cannot know whose txn it is, and closes the connection.
+    expect([replies.length, master.server!.service.connectionCount]).toEqual(recorded ? [1, 1] : [0, 0]);
+  },
+);

@@ -141,7 +141,7 @@ const life = loginSetup.createStateConfig({
         CHALLENGE: unproved,
         SUCCESS: unproved,
         REFUSAL: abandon("refused this one's login"),
-        ENDED: {},
+        ENDED: abandon("closed the connection during the login"),
         CLOSED: "closed",
       },
       states: {

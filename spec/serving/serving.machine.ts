@@ -105,7 +105,10 @@ const life = servingSetup.createStateConfig({
     ROLE_ENDED: { target: ".closed", actions: [effect("role.forget"), effect("clients.drop")] },
   },
   states: {
-    closed: { description: "No client gets a session.", on: applied },
+    closed: {
+      description: "No client gets a session.",
+      on: { ...applied, LEADER_LOST: { description: "A role may end in the last turn of a server that stops." } },
+    },
     readOnly: { description: "There is no leader. Clients that allow it read what is committed, and cannot write." },
     serving: {
       description: "Clients read this server's tree, and see only what is committed.",

@@ -345,8 +345,6 @@ export class Server implements OperatedServer {
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
     this.service.close(effects);
-    // A tick could end the role, and the clients are gone already.
-    this.#tickedMs = null;
     this.#endTurn(effects);
     this.storage.close();
     effects.push({ type: "process.exit", code: 0, reason: "stopped" });

@@ -86,6 +86,16 @@ test("a server that does not answer the login does not keep an election channel"
   expect(caller.log).toEqual([expect.stringContaining("did not complete the login")]);
 });
 
+// At the other end's FIN, Node replaces the socket's `write`, with which the login holds this server's votes back.
+test("a server that ends the connection during the login loses it at once", async () => {
+  const caller = member("election", "right");
+  await call(
+    caller,
+    createServer({ allowHalfOpen: true }, (socket) => socket.resume().end()),
+  );
+  expect(caller.log).toEqual([expect.stringContaining("closed the connection during the login")]);
+});
+
 test("after a refused login, late data is dropped and a late error does not end the process", async () => {
   const refused: Socket[] = [];
   const withLateData: Transport = {

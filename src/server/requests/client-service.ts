@@ -285,7 +285,11 @@ export class ClientService {
   }
 
   #committed(txn: Txn, result: ApplyResult): void {
-    if (isSessionMove(txn)) return this.#openings.moved(txn.sessionId, txn.zxid);
+    if (isSessionMove(txn)) {
+      // A later connection is answered only after its own move, which follows every write that this server has passed on.
+      this.#requests.orphans.delete(txn.sessionId);
+      return this.#openings.moved(txn.sessionId, txn.zxid);
+    }
     const connection = this.#connections.bySession.get(txn.sessionId);
     this.#requests.scheduler.applied(connection);
     if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) this.#locals?.applied(txn.sessionId);

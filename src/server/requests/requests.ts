@@ -140,10 +140,12 @@ export class Requests implements Executor {
   /** A write of the session was applied: replies if it came from this connection, then executes waiting reads. */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
     this.#options.audit?.applied(txn, result);
-    if (this.orphans.size > 0 && this.orphans.take(txn)) return;
+    const isOrphan = this.orphans.size > 0 && this.orphans.take(txn);
     const head = connection?.queue.head;
     if (connection === undefined || head === undefined || head === null) return;
     if (head.xid !== txn.cxid || (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession)) return;
+    // An observer master may have dropped the orphan, so nobody knows whose txn this is.
+    if (isOrphan) return this.#connections.end(connection);
     // If the chart expects no txn, the write was sent through another server, before the client moved here.
     if (!this.#step(connection, head, events.COMMITTED)) return;
     this.nowMs = this.#options.environment.monotonicMs();
