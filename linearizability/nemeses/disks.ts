@@ -22,6 +22,12 @@ async function slowSyncs(
   });
 }
 
+/** The disk is slow afterwards, so that what has piled up is still under way when new work comes. */
+async function stall(context: NemesisContext, member: Machine, forMs: number): Promise<void> {
+  await slowSyncs(context, [member], forMs, Math.round(forMs));
+  if (!context.over) await slowSyncs(context, [member], forMs / 4, Math.ceil(Math.min(forMs / 10, 400)));
+}
+
 const slowFollower: Nemesis = {
   name: "slow-disk-follower",
   about: "a follower's disk is slow",
@@ -55,7 +61,7 @@ const stalled: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "failing syncs",
-  strike: async (context, holdMs) => slowSyncs(context, [await context.victim()], holdMs, Math.round(holdMs)),
+  strike: async (context, holdMs) => stall(context, await context.victim(), holdMs),
 };
 
 const failingSync: Nemesis = {
@@ -107,7 +113,7 @@ const fullDisk: Nemesis = {
         startAll([member]);
       },
     });
-    if (!context.over && context.random.chance(0.5)) await slowSyncs(context, [member], 2500, 2500);
+    if (!context.over && context.random.chance(0.5)) await stall(context, member, 2500);
   },
 };
 
