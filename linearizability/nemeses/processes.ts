@@ -1,5 +1,5 @@
 /** Faults of processes: killed, paused, or restarted one after the other. */
-import type { Machine } from "../cluster/testbed.ts";
+import type { Lift, Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Sends SIGKILL; the servers are restarted after `holdMs`. */
@@ -107,6 +107,37 @@ const pauseOne: Nemesis = {
   strike: async (context, holdMs) => pause(context, [await context.follower()], "a follower", holdMs),
 };
 
+const lateRequests: Nemesis = {
+  name: "late-requests",
+  about:
+    "a server is paused with requests in its sockets, and goes on after their clients have moved, often to a new epoch",
+  kind: "process",
+  strike: async (context, holdMs) => {
+    const { cluster, random, workloadContext } = context;
+    const member = await context.follower();
+    if (!member.healthy) return;
+    const links = cluster.network.clientLinks.filter(({ to }) => to === member.id);
+    let lifts: Lift[] = [];
+    await context.fault([member.id], `${named([member])} paused, while its clients leave`, {
+      inject: () => member.pause(),
+      during: async () => {
+        workloadContext.stir(random, Number.POSITIVE_INFINITY);
+        await context.hold(Math.min(holdMs / 4, 100));
+        lifts = links.map((link) => link.forth.disturb({ refuse: true }));
+        for (const link of links) link.reset();
+        await context.hold(Math.min(holdMs / 2, 500));
+        const leader = random.chance(0.5) ? await cluster.leader(1000).catch(() => member) : member;
+        if (leader !== member) await kill(context, [leader], "the leader", 1);
+        await context.hold(holdMs / 4);
+      },
+      heal: () => {
+        member.resume();
+        for (const lift of lifts) lift();
+      },
+    });
+  },
+};
+
 const pauseAll: Nemesis = {
   name: "pause-all",
   about: "all servers are paused",
@@ -170,6 +201,7 @@ export const PROCESS_NEMESES: readonly Nemesis[] = [
   killLoop,
   pauseOne,
   pauseLeader,
+  lateRequests,
   pauseAll,
   stopOne,
   rollingRestart,

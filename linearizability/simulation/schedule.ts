@@ -9,10 +9,14 @@ import { charts } from "../../spec/charts.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 
+/** A leader sends a snapshot where it would read its log, as it does if the missing txns are many. */
+export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
+
 /** Lines of zoo.cfg that a schedule may have. */
 export const FEATURES: Readonly<Record<string, readonly string[]>> = {
   "frequent snapshots": ["snapCount=40"],
   "short memory of commits": ["commitLogCount=3"],
+  [PREFERS_SNAPSHOTS]: ["commitLogCount=1"],
   "observers learn from followers": ["observerMasterPort=2191"],
   "the leader serves no clients": ["leaderServes=no"],
   "local sessions": ["localSessionsEnabled=true", "localSessionsUpgradingEnabled=true"],
@@ -117,6 +121,7 @@ export function scheduleOf(seed: number): Schedule {
       "lost-writes",
       "reset-one",
       "reconfig",
+      "late-requests",
     ),
     aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
   });

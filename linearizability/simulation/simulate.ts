@@ -23,7 +23,7 @@ import type { Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { Disaster } from "./disaster.ts";
 import type { Failure } from "./monitor.ts";
 import { lackOfProgress, NOT_SURVIVED_YET, whoWaits } from "./progress.ts";
-import { FEATURES, type Schedule, type Strike } from "./schedule.ts";
+import { FEATURES, PREFERS_SNAPSHOTS, type Schedule, type Strike } from "./schedule.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -109,6 +109,7 @@ class Simulation {
         ...needed.map(([key, value]) => `${key}=${value}`),
         ...features.filter((name) => voters > 2 || !NEED_FOLLOWERS.includes(name)).flatMap((name) => FEATURES[name]!),
       ],
+      prefersSnapshots: features.includes(PREFERS_SNAPSHOTS),
       entered: (server, state) => {
         this.#states.add(state);
         this.#traps.get(state)?.shift()?.(server);

@@ -29,6 +29,7 @@ export interface SimulatedClusterOptions {
   readonly observers: number;
   /** Lines of zoo.cfg. */
   readonly settings: readonly string[];
+  readonly prefersSnapshots: boolean;
   /** The longest one-way delay and the longest disk operation without faults. */
   readonly networkMs: number;
   readonly diskMs: number;
@@ -177,6 +178,7 @@ export class SimulatedCluster implements Testbed {
     const states = new Map<string, string>();
     this.#states.set(machine, states);
     this.monitor.started(server);
+    if (this.#options.prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
     recorder.server({ server: machine.id, state: "started" });
     server.trace.watchers.add((chart, state, { done }) => {
       const before = states.get(chart) ?? "";
