@@ -216,6 +216,10 @@ export class DataDirectory {
       database.lastProcessedZxid = file.zxid;
       const unusable = earlier.map((one) => one.zxid).filter((one) => one > file.zxid);
       await this.#replay(database, verdict, limit, unusable, (report) => remarks.push(report));
+      if (zxid !== null && database.lastProcessedZxid < zxid) {
+        const before = formatZxid(database.lastProcessedZxid);
+        throw new Refusal(`There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`);
+      }
       return { database, zxid: database.lastProcessedZxid, snapshot: file.name, remarks };
     }
     const oldest = snapshots.at(-1);
