@@ -44,15 +44,6 @@ export default createMachine({
                 "requests.pause"
               ],
               "on": {
-                "SUCCESSOR_LOST": [
-                  {
-                    "target": "#leadership-transfer.running.transfer.idle",
-                    "actions": [
-                      "refusal.report",
-                      "requests.resume"
-                    ]
-                  }
-                ],
                 "LEADERSHIP_LOST": [
                   {
                     "target": "#leadership-transfer.running.transfer.idle",
@@ -68,6 +59,17 @@ export default createMachine({
                   "id": "leadership-transfer.running.transfer.paused.replicating",
                   "description": "The successor gets the longest history.",
                   "initial": "committing",
+                  "on": {
+                    "SUCCESSOR_LOST": [
+                      {
+                        "target": "#leadership-transfer.running.transfer.idle",
+                        "actions": [
+                          "refusal.report",
+                          "requests.resume"
+                        ]
+                      }
+                    ]
+                  },
                   "after": {
                     "answerLimit": [
                       {
@@ -109,11 +111,15 @@ export default createMachine({
                       "on": {
                         "SUCCESSOR_ACKED": [
                           {
-                            "target": "#leadership-transfer.running.transfer.paused.awaitingVote",
-                            "guard": "successorDispensable"
+                            "target": "#leadership-transfer.running.transfer.steppedDown",
+                            "guard": "successorNeeded"
                           },
                           {
-                            "target": "#leadership-transfer.running.transfer.steppedDown"
+                            "target": "#leadership-transfer.running.transfer.paused.awaitingVote.connected",
+                            "guard": "successorConnected"
+                          },
+                          {
+                            "target": "#leadership-transfer.running.transfer.paused.awaitingVote.unconnected"
                           }
                         ]
                       }
@@ -123,6 +129,7 @@ export default createMachine({
                 "awaitingVote": {
                   "id": "leadership-transfer.running.transfer.paused.awaitingVote",
                   "description": "Only the successor has lost its leader. Its vote shows that it is ready for the election.",
+                  "initial": "connected",
                   "entry": [
                     "successor.disconnect"
                   ],
@@ -143,6 +150,27 @@ export default createMachine({
                         ]
                       }
                     ]
+                  },
+                  "states": {
+                    "connected": {
+                      "id": "leadership-transfer.running.transfer.paused.awaitingVote.connected",
+                      "description": "If the successor's election connection ends, the successor has failed.",
+                      "on": {
+                        "SUCCESSOR_LOST": [
+                          {
+                            "target": "#leadership-transfer.running.transfer.idle",
+                            "actions": [
+                              "refusal.report",
+                              "requests.resume"
+                            ]
+                          }
+                        ]
+                      }
+                    },
+                    "unconnected": {
+                      "id": "leadership-transfer.running.transfer.paused.awaitingVote.unconnected",
+                      "description": "The successor has no election connection yet. It opens one to vote."
+                    }
                   }
                 }
               }

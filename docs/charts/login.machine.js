@@ -185,6 +185,14 @@ export default createMachine({
             ]
           }
         ],
+        "ENDED": [
+          {
+            "target": "#login.closed",
+            "actions": [
+              "connection.abandon"
+            ]
+          }
+        ],
         "CLOSED": [
           {
             "target": "#login.closed"
@@ -210,9 +218,6 @@ export default createMachine({
               "output.keepEnd"
             ]
           }
-        ],
-        "ENDED": [
-          {}
         ]
       },
       "after": {

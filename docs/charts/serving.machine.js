@@ -56,6 +56,9 @@ export default createMachine({
               "clients.committed"
             ]
           }
+        ],
+        "LEADER_LOST": [
+          {}
         ]
       }
     },

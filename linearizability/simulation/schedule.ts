@@ -113,7 +113,7 @@ export function scheduleOf(seed: number): Schedule {
       { minLength: 1, maxLength: 10 },
     ),
     costly: fc.oneof({ weight: 15, arbitrary: fc.constant([]) }, { weight: 1, arbitrary: fc.subarray(COSTLY) }),
-    // The rare states are those of a change of the leader.
+    // One kind of fault comes again and again. Most rare states are those of a change of the leader.
     upheaval: fc.constantFrom(
       "kill-leader",
       "kill-leader",
@@ -122,6 +122,7 @@ export function scheduleOf(seed: number): Schedule {
       "reset-one",
       "reconfig",
       "late-requests",
+      "full-disk",
     ),
     aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
   });
