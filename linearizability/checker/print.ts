@@ -67,7 +67,7 @@ function checks(judgement: Judgement): Check[] {
     }
     const sessions = new Set(history.connections.map(({ session }) => session)).size;
     lines.push([
-      "  rules 1-10",
+      "  rules 1-11",
       `${n(writes)} writes and ${n(resolved)} without an answer in order, ${n(reads)} reads, ${n(syncs)} syncs, ` +
         `${n(history.events.length)} watch events, ${n(sessions)} sessions`,
       null,
