@@ -39,9 +39,9 @@ export interface ServiceWorld {
   }[];
   /** For each server: for how long it has had no leader at the end of its last turn, and its number of clients then. */
   readonly servers: readonly { readonly leaderlessMs: number; readonly clients: number }[];
-  /** What has failed so far: nothing (disks may be slow), only links between servers, or anything. */
-  readonly faults: "none" | "between servers" | "any";
-  /** Whether a client has left a server because that was silent. */
+  /** Whether anything has failed so far. A slow disk does not count. */
+  readonly hasFailed: boolean;
+  /** Whether a client has left a silent server, although no fault so far could have silenced that server. */
   readonly timedOut: boolean;
 }
 
@@ -133,16 +133,18 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P8",
     name: "SentAwayInTime",
+    // A request that a server swallows violates this too, because the client's pings wait behind it. The client counts
+    // from the last answer and the server from the lease, which a write can renew without being answered.
     sentence:
-      "A server that cannot reach a quorum disconnects a client before that client gives up, so that it has time to save its session.",
-    holds: ({ faults, timedOut }: Pick<ServiceWorld, "faults" | "timedOut">) => faults === "any" || !timedOut,
+      "A running server answers a client or disconnects it before that client gives up, so that it has time to save its session, provided that no disk stalls and that its leader does not fall silent during a write which follows a pause.",
+    holds: ({ timedOut }: Pick<ServiceWorld, "timedOut">) => !timedOut,
   },
   {
     id: "P9",
     name: "NoLossWithoutFault",
     sentence: "Without a fault or a reconfig, every request is answered, even if an observer changes its master.",
-    holds: ({ faults, log, clients }: Pick<ServiceWorld, "faults" | "log" | "clients">) =>
-      faults !== "none" ||
+    holds: ({ hasFailed, log, clients }: Pick<ServiceWorld, "hasFailed" | "log" | "clients">) =>
+      hasFailed ||
       log.some(({ configurations }) => configurations.length > 1) ||
       clients.every(({ unanswered }) => unanswered.length === 0),
   },

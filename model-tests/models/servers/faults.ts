@@ -1,5 +1,4 @@
 /** The steps of the search: what can go wrong with whole servers, and what an operator can order. */
-import type { ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 
@@ -21,8 +20,10 @@ export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
   readonly detail: string;
   readonly forMs: number;
-  /** Some promises hold only under mild faults. Default: "any". */
-  readonly harm?: ServiceWorld["faults"];
+  /** Whether it is a mere delay, which must not cost any request its answer. */
+  readonly isHarmless?: boolean;
+  /** Whether it may make this client wait in vain for this server. Default: no. */
+  silences?(client: string, server: string): boolean;
   inject(target: FaultTarget): void;
   /** Called after `forMs`. */
   heal?(target: FaultTarget): void;
@@ -39,6 +40,7 @@ export const crash = (id: number, forMs: number): Fault => ({
   kind: "Crash",
   detail: `s${id}, back after ${forMs} ms`,
   forMs,
+  silences: (_, server) => server === `s${id}`,
   inject: ({ ensemble }) => ensemble.server(id).crash(true),
   heal: restart(id),
 });
@@ -48,6 +50,7 @@ export const freeze = (id: number, forMs: number): Fault => ({
   kind: "Freeze",
   detail: `s${id} for ${forMs} ms`,
   forMs,
+  silences: (_, server) => server === `s${id}`,
   inject: ({ ensemble }) => ensemble.server(id).pause(),
   heal: ({ ensemble }) => ensemble.server(id).resume(),
 });
@@ -63,7 +66,7 @@ export const stallLink = (from: string, to: string, forMs: number): Fault => ({
   kind: "Stall",
   detail: `what ${from} sends to ${to}, for ${forMs} ms`,
   forMs,
-  harm: from.startsWith("s") && to.startsWith("s") ? "between servers" : "any",
+  silences: (...ends) => ends.includes(from) && ends.includes(to),
   inject: ({ ensemble }) => ensemble.network.stall(from, to, forMs),
 });
 
@@ -72,6 +75,7 @@ export const lateConnection = (client: string, which: "present" | "next", byMs: 
   kind: "Stall",
   detail: `what ${client} sends on its ${which} connection, by ${byMs} ms; its end is lost`,
   forMs: byMs + 100,
+  silences: (it) => it === client,
   inject: (target) => target.delayConnection(client, which, byMs),
 });
 
@@ -79,7 +83,9 @@ export const stallDisk = (id: number, forMs: number): Fault => ({
   kind: "Stall",
   detail: `the disk of s${id} for ${forMs} ms`,
   forMs,
-  harm: forMs < 500 ? "none" : "any",
+  isHarmless: forMs < 500,
+  // A write may wait for this disk, wherever its client is.
+  silences: () => forMs >= 500,
   inject: (target) => target.stallDisk(id, forMs),
 });
 
@@ -95,6 +101,10 @@ export const partition = (hosts: readonly string[], forMs: number, how?: "outgoi
     kind: "Partition",
     detail: `${hosts.join(" and ")} from the others for ${forMs} ms${how === undefined ? "" : remark[how]}`,
     forMs,
+    // A server that is cut off in the middle of a write may be too late to send the writer away (SentAwayInTime).
+    silences: (client, server) =>
+      hosts.includes(client) !== hosts.includes(server) ||
+      (how !== "noticed" && hosts.some((it) => it.startsWith("s"))),
     inject(target) {
       const { network } = target.ensemble;
       for (const [a, b] of pairs(target)) {

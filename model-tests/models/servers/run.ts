@@ -2,7 +2,6 @@
  * One run of three production voters, perhaps an observer, and production clients on the simulated host, with faults at given points.
  * Every message and disk operation takes a millisecond, so the schedule of faults determines everything.
  */
-import type { ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Report } from "../../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
@@ -98,7 +97,7 @@ class Run implements FaultTarget {
   readonly #clients: ScriptedClient[] = [];
   readonly #reached = new Set<Goal>();
   #violated: string[] = [];
-  #faults: ServiceWorld["faults"] = "none";
+  readonly #faults: Fault[] = [];
   #changed = false;
   #beganMs = Number.POSITIVE_INFINITY;
   #healedMs = 0;
@@ -234,7 +233,7 @@ class Run implements FaultTarget {
 
   #inject(fault: Fault): void {
     this.#happened(() => `>>> ${fault.kind} ${fault.detail}`);
-    if (fault.harm !== "none" && this.#faults !== "any") this.#faults = fault.harm ?? "any";
+    this.#faults.push(fault);
     fault.inject(this);
     this.#pointsMs = [this.#nowMs];
     this.#healedMs = Math.max(this.#healedMs, this.#nowMs + fault.forMs);
@@ -336,7 +335,12 @@ class Run implements FaultTarget {
     const answered = clients.flatMap(({ syncs }) => syncs);
     if (this.#hasLocalSessions) for (const client of clients) client.local = !this.#isGlobal(client);
     const servers = this.#servers.slice(0, VOTERS.length);
-    const failures = { faults: this.#faults, timedOut: clients.some(({ timedOut }) => timedOut) };
+    const failures = {
+      hasFailed: this.#faults.some(({ isHarmless }) => !isHarmless),
+      timedOut: clients.some(({ name, silentServers }) =>
+        silentServers.some((server) => !this.#faults.some((fault) => fault.silences?.(name, server))),
+      ),
+    };
     const world = { log, changes: log, epochs, committedZxid, clients, answered, servers, ...failures };
     for (const { name, sentence, holds } of INVARIANTS) if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
   }

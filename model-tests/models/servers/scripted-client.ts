@@ -89,8 +89,8 @@ export class ScriptedClient {
   /** Whether its server has applied everything and it has read everything. */
   settled = false;
   hasLock = false;
-  /** Whether it has left a server because that was silent. */
-  timedOut = false;
+  /** The servers that it has left because they were silent. */
+  readonly silentServers: string[] = [];
   /** Whether only its server knows its session. */
   local = false;
   readWithoutLeader = false;
@@ -127,7 +127,7 @@ export class ScriptedClient {
       report: ({ level, message, data }) => {
         if (level === "error") throw new Error(`${name} reports: ${message} ${JSON.stringify(data)}`);
         if (!message.includes("is silent")) return;
-        this.timedOut = true;
+        this.silentServers.push(this.server);
         happened(() => `${name} finds that ${this.server} is silent`);
       },
       observer: {

@@ -189,7 +189,10 @@ const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBoun
   A: { at: 1, calls: [["set /a"], ["set /a"], ["set /a"]] },
   B: { at: 2, calls },
   stages: [
-    { withinMs: BUSY_MS, faults: IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), stallDisk(id, SHORT_MS)]) },
+    {
+      withinMs: BUSY_MS,
+      faults: [...IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), stallDisk(id, SHORT_MS)]), giveUp("A")],
+    },
   ],
   goals: ["a reconfig is committed", "the next epoch completes a reconfig"],
 });
@@ -210,6 +213,15 @@ export const REMOVED_LEADER_TRANSFERS: ServersBounds = {
   name: "reconfig and transfer",
   stages: [{ withinMs: BUSY_MS, faults: [transfer(1), stop(3)] }],
   goals: ["a reconfig is committed", "s1 leads"],
+};
+
+/** A moves while the leader may propose nothing more, and its last server still has its write. */
+export const MOVE_AT_REMOVED_LEADER: ServersBounds = {
+  ...WITHOUT_LEADER,
+  name: "reconfig and move",
+  A: { at: 1, calls: [["get /a"], ["get /a"], ["set /a"], ["get /a"], ["get /a"]] },
+  stages: [{ withinMs: 8, faults: [giveUp("A")] }],
+  goals: ["a reconfig is committed", "a client moves"],
 };
 
 const IDLE = { at: 2, calls: [] } as const;
@@ -316,6 +328,68 @@ export const DEPOSED_LATER: ServersBounds = {
   name: "deposed leader, later",
   lastsMs: 3010,
   stages: [{ ...DEPOSED.stages[0]!, fromMs: 3000, withinMs: 3004 }],
+};
+
+// ---- leases of a busy client
+// The leader expires sessions at its ticks, 946 ms after each full second of a script. It last hears of the client before
+// the first of them, so that rounding adds little to the timeout. In the end the client is cut off, and keeps its belief.
+
+const BUSY_READER = { at: 1, calls: [], repeats: ["get /a", 100] } as const;
+
+/** s1 hears A again while a confirmation is under way, and the next report never arrives. */
+export const HEARD_AFTER_REPORT: ServersBounds = {
+  name: "heard after the report",
+  A: { ...BUSY_READER, calls: [["follow /a"]] },
+  B: { at: 2, calls: [], repeats: ["set /a", 100] },
+  lastsMs: 1100,
+  stages: [
+    { fromMs: 401, withinMs: 401, faults: [stallLink("s3", "s1", 900)] },
+    { fromMs: 200, withinMs: 200, faults: [stallLink("s1", "s3", 6000)] },
+    { fromMs: 1700, withinMs: 1702, faults: [partition(["A"], 4000)] },
+  ],
+  goals: ["the lock passes to the other client"],
+};
+
+/** B has no ephemeral node, and goes on reading while its reports do not arrive. */
+export const READER_WITHOUT_LOCK: ServersBounds = {
+  name: "reader without a lock",
+  A: IDLE,
+  B: BUSY_READER,
+  lastsMs: 1100,
+  stages: [
+    { fromMs: 900, withinMs: 950, faults: [stallLink("s1", "s3", 6000)] },
+    { fromMs: 1100, withinMs: 1400, faults: [partition(["B"], 4000)] },
+  ],
+  goals: [],
+};
+
+/** The leader is deposed between two rounds of pings. C only provides points at that time. */
+export const DEPOSED_LEASE: ServersBounds = {
+  name: "lease of a deposed leader",
+  A: { ...BUSY_READER, at: 3 },
+  B: IDLE,
+  C: { ...IDLE, afterMs: 910 },
+  lastsMs: 1100,
+  stages: [
+    { fromMs: 910, withinMs: 920, faults: [partition(["A", "s3"], 6000, "noticed")] },
+    { fromMs: 1100, withinMs: 1400, faults: [partition(["A"], 4000)] },
+  ],
+  goals: ["the lock passes to the other client"],
+};
+
+/** A's move to s2 is committed late, and no later report of s2 arrives. */
+export const FIRST_LEASE: ServersBounds = {
+  name: "first lease",
+  A: BUSY_READER,
+  B: { at: 3, calls: [] },
+  lastsMs: 1100,
+  stages: [
+    { fromMs: 900, withinMs: 902, faults: [giveUp("A")] },
+    ...atOnce(stallDisk(1, 900), stallDisk(3, 900)),
+    { fromMs: 30, withinMs: 100, faults: [stallLink("s2", "s3", 6000)] },
+    { fromMs: 1400, withinMs: 1600, faults: [partition(["A"], 4000)] },
+  ],
+  goals: ["a client moves"],
 };
 
 // ---- observers
@@ -561,6 +635,7 @@ export const SERVERS_CHECKS: readonly Check[] = [
   FOLLOWERS_DEMOTED,
   LEADER_DEMOTED,
   REMOVED_LEADER_TRANSFERS,
+  MOVE_AT_REMOVED_LEADER,
   SLOW_MOVE,
   MOVE_IN_TRANSFER,
   NEW_SESSION,
@@ -570,6 +645,10 @@ export const SERVERS_CHECKS: readonly Check[] = [
   CUT_OFF,
   SLOW_CONFIRMATION,
   DEPOSED_LATER,
+  HEARD_AFTER_REPORT,
+  READER_WITHOUT_LOCK,
+  DEPOSED_LEASE,
+  FIRST_LEASE,
   AT_OBSERVER,
   OBSERVERS_SYNC,
   LATE_AT_OBSERVER,
