@@ -128,7 +128,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: "this.#held = null;",
     after: "return;",
     bounds: TRANSFER,
-    killer: "Recovers",
+    killer: "SentAwayInTime",
     faults: 2,
   },
   {
