@@ -2,6 +2,7 @@
  * Rules 4 and 5: applies every write in the order of zxids to the reference tree, and compares every read with the tree
  * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of the Stat.
  */
+import type { Change } from "../../../spec/models/znode-tree.ts";
 import {
   type ClientStat,
   type ModelNode,
@@ -106,7 +107,7 @@ class Replay {
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
     const outcome = this.#tree.write(write, stamp);
-    if (this.#tree.changes.length > 0) this.#watched.note(zxid, this.#tree.changes);
+    if (this.#tree.changes.length > 0) this.#watched.note(zxid, inOrderOf(txn, this.#tree.changes));
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
     if (i < 0) {
       if (txn !== null && failed(outcome)) this.#impossible(txn, outcome, zxid);
@@ -448,4 +449,13 @@ function describeStat({ version, mzxid }: { readonly version: number; readonly m
 
 function shown(field: string, value: number): string {
   return field.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
+}
+
+/** A closeSession may delete its nodes in any order, and servers use that of its list. */
+function inOrderOf(txn: Txn | null, changes: readonly Change[]): readonly Change[] {
+  if (txn?.body.type !== OpCode.closeSession || txn.body.paths === null) return changes;
+  const ranks = new Map(txn.body.paths.map((path, at) => [path, at]));
+  // The change of a parent follows the deletion of its child.
+  const rankOf = (at: number) => ranks.get(changes[changes[at]!.kind === "deleted" ? at : at - 1]!.path) ?? ranks.size;
+  return [...changes.keys()].sort((a, b) => rankOf(a) - rankOf(b)).map((at) => changes[at]!);
 }

@@ -62,7 +62,10 @@ export class LogReplay {
   readonly #beyond: LoggedTxn[] = [];
   #digestDiffers = false;
   #count = 0;
-  /** End of the valid records in the last file that has any, if something follows them. */
+  /**
+   * End of the valid records in the last file that has any. The file is cut there even if nothing follows, because that
+   * syncs it: the last process may have died between a write and its sync.
+   */
   #tail: { file: LogFile; length: number } | null = null;
   /** A file without a header. It is harmless only if nothing was written after it. */
   #headless: LogFile | null = null;
@@ -180,8 +183,9 @@ export class LogReplay {
       return this.#done();
     }
     if (end.headless) this.#headless = end.file;
-    if (end.exact) next();
-    else this.#readTail(end, next);
+    if (!end.exact) return this.#readTail(end, next);
+    if (end.file.zxid <= this.#last) this.#tail = end;
+    next();
   }
 
   #readTail(end: LogEnd, next: () => void): void {
