@@ -209,6 +209,7 @@ export class SimulatedMachine implements Machine {
 
   #crash(power: boolean): void {
     if (!this.running) return;
+    if (!power) this.process.disk.interrupt();
     this.process.crash(power);
     this.#options.ended(this, "SIGKILL", true);
   }

@@ -102,19 +102,23 @@ export class FakeDisk {
    * results are delivered.
    */
   crash(): void {
+    this.interrupt();
+    this.kill();
+    for (const area of AREAS) {
+      for (const [name, file] of [...this.#areas[area]]) {
+        if (!file.named && this.#random.chance(0.5)) this.#areas[area].delete(name);
+        else this.#settle(file);
+      }
+    }
+  }
+
+  /** Performs a random part of the pending effects, without their syncs, as a process may have done before it died. */
+  interrupt(): void {
     for (const queue of this.#lanes.values()) {
       const performed = this.#random.below(queue.length + 1);
       for (const effect of queue.slice(0, performed)) {
         if (this.#misses(effect)) break;
         this.#perform(withoutSync(effect));
-      }
-    }
-    this.#lanes.clear();
-    this.#deliver = () => {};
-    for (const area of AREAS) {
-      for (const [name, file] of [...this.#areas[area]]) {
-        if (!file.named && this.#random.chance(0.5)) this.#areas[area].delete(name);
-        else this.#settle(file);
       }
     }
   }
