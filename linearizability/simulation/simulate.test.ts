@@ -46,7 +46,7 @@ test.each(WORKLOADS.map(({ name }) => name))("the workload %s runs through a cha
     await simulate({ ...CALM, load: 1, workloads: [name], strikes }),
   ];
   expect(loaded.failures).toEqual([]);
-  expect(loaded.counts.leaderChanges).toBe(1);
+  expect(loaded.counts.leaderChanges).toBe(calm.counts.leaderChanges + 1);
   expect(loaded.counts.operations).toBeGreaterThan(calm.counts.operations + 50);
 });
 

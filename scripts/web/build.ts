@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Plugin } from "rolldown";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
 import { htmlDocument } from "../../src/web/report/document.tsx";
 
@@ -39,7 +40,9 @@ function browserPlugin(): Plugin {
 }
 
 function figures(): Record<string, string> {
-  const files = readdirSync(CHARTS).filter((name) => name.endsWith(".svg"));
+  const files = readdirSync(CHARTS).filter(
+    (name) => name.endsWith(".svg") && SHOWN_CHARTS.some((chart) => name.startsWith(`${chart}.`)),
+  );
   return Object.fromEntries(files.map((file) => [file.slice(0, -4), readFileSync(join(CHARTS, file), "utf8")]));
 }
 

@@ -140,6 +140,8 @@ export class LeadershipTransfer {
         paused.last = paused.leader.primary!.emptyProposal();
         return paused.follower.send(PacketType.PROPOSAL, paused.last.zxid, paused.last.entry);
       case "successor.disconnect":
+        // If the successor heard that this server leads, it would try to follow it again.
+        member.forgetAnswerTo(successor);
         return paused.follower.closed("it is to become the leader");
       case "requests.resume":
         this.#paused = null;

@@ -238,12 +238,12 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: loginMachine,
     settings: [
-      loginSetting("on the election port", 120, {
+      loginSetting("on the election port", 106, {
         electionPort: true,
         learnerRequireSasl: true,
         serverRequireSasl: true,
       }),
-      loginSetting("on the quorum port", 113, {
+      loginSetting("on the quorum port", 100, {
         electionPort: false,
         learnerRequireSasl: true,
         serverRequireSasl: true,

@@ -154,6 +154,11 @@ export class EnsembleMember {
     return this.#electionPort.channels.reaches(id);
   }
 
+  /** A new election connection to this server will not begin with an old answer. */
+  forgetAnswerTo(id: ServerId): void {
+    this.#electionPort.channels.forget(id);
+  }
+
   /** Voters that this server has no connection to. */
   unreachable(): readonly ServerSpec[] {
     const { standalone, serverId } = this.#options.config;

@@ -5,7 +5,7 @@
 import { useState } from "preact/hooks";
 import type { Step, ServerStory as Story } from "../../common/incidents/chart-history.ts";
 import { ChartView } from "./chart-view.tsx";
-import { meaningOf, secondsText, triggerText } from "./state-texts.ts";
+import { meaningOf, SHOWN_CHARTS, secondsText, triggerText } from "./state-texts.ts";
 
 export interface ServerStoryProps {
   /** null: the server's process is down. */
@@ -15,7 +15,6 @@ export interface ServerStoryProps {
   readonly momentText?: (atMs: number) => string;
 }
 
-const CHARTS = ["peer", "election", "recovery"] as const;
 const STEPS_SHOWN = 14;
 
 export function ServerStory({ story, figures, momentText = secondsText }: ServerStoryProps) {
@@ -33,7 +32,7 @@ export function ServerStory({ story, figures, momentText = secondsText }: Server
         </p>
       )}
       <div class="tabs" role="tablist">
-        {CHARTS.map((name) => (
+        {SHOWN_CHARTS.map((name) => (
           <button
             key={name}
             type="button"
@@ -64,7 +63,7 @@ export function ServerStory({ story, figures, momentText = secondsText }: Server
                 type="button"
                 aria-pressed={step === past}
                 onClick={() => {
-                  if (CHARTS.some((name) => name === step.chart)) setChart(step.chart);
+                  if (SHOWN_CHARTS.some((name) => name === step.chart)) setChart(step.chart);
                   setPast(step);
                 }}
               >

@@ -33,3 +33,6 @@ export function triggerText(eventType: string): string {
 export function secondsText(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
+
+/** The charts that a page can show. It contains only their diagrams. */
+export const SHOWN_CHARTS = ["peer", "election", "recovery"] as const;

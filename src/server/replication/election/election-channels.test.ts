@@ -113,6 +113,15 @@ test("the server with the larger id opens a broken channel again and repeats its
   expect(done.slice(4)).toEqual(["up 1", "down 1", "connect s1", "down 1"]);
 });
 
+test("a message that was forgotten is not repeated", () => {
+  const { it, written } = channels(3);
+  it.send(1 as ServerId, { state: "LEADING", vote: VOTE, version: 2, config: "" });
+  it.forget(1 as ServerId);
+  it.connected(100);
+  // Only the introduction.
+  expect(written).toEqual([100]);
+});
+
 test("a channel that the other side closes at once is not opened endlessly", () => {
   const { it, done, clock } = channels(3);
   it.connect(1 as ServerId);

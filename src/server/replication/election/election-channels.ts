@@ -119,6 +119,11 @@ export class ElectionChannels {
     else this.connect(to);
   }
 
+  /** The latest message for this peer will not be sent again. */
+  forget(peer: ServerId): void {
+    this.#latest.delete(peer);
+  }
+
   reaches(peer: ServerId): boolean {
     return this.#channels.has(peer);
   }
