@@ -45,11 +45,21 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
   });
 }
 
+/** A deposed leader serves for a while too, but lacks what the others have committed since. */
 async function everybodyServes(context: NemesisContext, timeoutMs: number): Promise<boolean> {
-  return context.cluster.serves(timeoutMs).then(
-    () => true,
-    () => false,
-  );
+  const { cluster } = context;
+  for (
+    const untilMs = cluster.time.nowMs() + timeoutMs;
+    cluster.time.nowMs() < untilMs;
+    await cluster.time.sleep(100)
+  ) {
+    const allServe = await cluster.serves(timeoutMs).then(
+      () => true,
+      () => false,
+    );
+    if (allServe && cluster.servers.filter((member) => cluster.role(member) === "leading").length === 1) return true;
+  }
+  return false;
 }
 
 async function serves(context: NemesisContext, member: Machine, timeoutMs: number): Promise<boolean> {
