@@ -216,6 +216,33 @@ test("the old leader counts the successor's first vote, which arrives while it s
   expect(member.election?.chart.context.ballots[successor.id]?.vote.leader).toBe(successor.id);
 });
 
+test("a new election connection does not tell the successor that the old leader leads", async () => {
+  const opened = new Set<number>();
+  let writes = 0;
+  const observed: WorldOptions["observed"] = ({ id }, _, effects) => {
+    for (const effect of id === 3 ? effects : []) {
+      if (effect.type === "socket.connect" && effect.to === "election") opened.add(effect.socket);
+      if (effect.type === "socket.write" && opened.has(effect.socket)) writes++;
+    }
+  };
+  const world = new World({ seed: 1, servers: 3, observed });
+  const [successor, leader] = [world.server(1), world.server(3)];
+  // The successor joins late, so the leader's last message to it says who leads.
+  for (const id of [2, 3]) world.server(id).start();
+  expect(await world.until(() => world.leader() === leader, 10_000)).toBe(true);
+  successor.start();
+  await world.run(3000);
+  order(leader, successor.id);
+  expect(await world.until(() => leader.server!.transfer.chart.state.includes("awaitingVote"), 100)).toBe(true);
+  successor.pause();
+  opened.clear();
+  writes = 0;
+  world.network.reset(leader.name, successor.name);
+  await world.run(50);
+  // Only the introduction.
+  expect([opened.size, writes]).toEqual([1, 1]);
+});
+
 test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {
   const load = await loaded({ seed: 3 });
   const { world } = load;
