@@ -18,7 +18,7 @@ import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import { ServerProcess } from "./server-process.ts";
 import { SUPER_HEADERS } from "./super-user.ts";
-import { type Facility, type LinkKind, REAL_TIME, type Role, type Testbed } from "./testbed.ts";
+import { type Facility, type LinkKind, REAL_TIME, ROLE_OF_MODE, type Role, type Testbed } from "./testbed.ts";
 import { sleep, until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
@@ -48,13 +48,6 @@ const SETTINGS = ["initLimit=12", "syncLimit=6", "cnxTimeout=2000", "maxClientCn
 const POLL_MS = 400;
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
-
-const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
-  leader: "leading",
-  standalone: "leading",
-  follower: "following",
-  observer: "observing",
-};
 
 export class Cluster extends Ensemble implements Testbed {
   readonly time = REAL_TIME;

@@ -110,6 +110,14 @@ export type Facility = "failing syncs" | "a small disk" | "power failures" | "cl
 
 export type Role = "looking" | "following" | "leading" | "observing";
 
+/** By the mode that `srvr` reports; in any other, a server is looking. */
+export const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
+  leader: "leading",
+  standalone: "leading",
+  follower: "following",
+  observer: "observing",
+};
+
 export interface Testbed {
   readonly time: Time;
   /** A clock for time limits, which does not advance while the servers wait for a processor. */

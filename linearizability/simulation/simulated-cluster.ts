@@ -1,4 +1,5 @@
 /** The testbed of the simulator: production's servers and clients with simulated time, network and disks. */
+
 import { machineOf } from "../../model-tests/conformance/traces/life.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { ClientWorld } from "../../src/client/io.ts";
@@ -7,6 +8,7 @@ import type { Server } from "../../src/server/server.ts";
 import { clientWorld } from "../../src/testing/host/client-world.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Disks, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
+import { ROLE_OF_MODE } from "../cluster/testbed.ts";
 import type { Recorder } from "../run/recorder.ts";
 import { Monitor } from "./monitor.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
@@ -14,12 +16,6 @@ import { PORTS, SimulatedNetwork } from "./simulated-network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const POLL_MS = 10;
-const ROLES: Readonly<Record<string, Role>> = {
-  leader: "leading",
-  standalone: "leading",
-  follower: "following",
-  observer: "observing",
-};
 
 export interface SimulatedClusterOptions {
   readonly seed: number;
@@ -114,7 +110,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   role({ process }: SimulatedMachine): Role {
-    return ROLES[process.server?.view.mode() ?? ""] ?? "looking";
+    return ROLE_OF_MODE[process.server?.view.mode() ?? ""] ?? "looking";
   }
 
   leader(timeoutMs = 1000): Promise<SimulatedMachine> {
