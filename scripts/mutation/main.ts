@@ -1,156 +1,130 @@
-/** `npm run tool -- mutation-score`: which share of mechanical changes to the protocol's code do our checks notice? */
-import { existsSync, readFileSync, rmSync } from "node:fs";
+/**
+ * `npm run tool -- mutation-score`: which share of mechanical changes to the protocol's code do our checks notice?
+ *
+ * Each check runs once with all living mutants on. If it fails, halving finds the mutants that make it fail alone (group
+ * testing: Dorfman 1943). So every survivor has met every check. One mutant can hide another, which only lowers the score.
+ */
+import { existsSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
 import * as S from "effect/Schema";
-import { execa } from "execa";
-import { CHARTS_UNDER_TEST } from "../../model-tests/conformance/paths/charts-under-test.ts";
-import { CHECKS } from "../../model-tests/suite/checks.ts";
 import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
-import { ACTIVE_MUTANT, buildSample, Mutant } from "./sample.ts";
+import { generatedChecks } from "./generated-checks.ts";
+import { GeneratedRunner, type Run, runTest, testFiles } from "./runners.ts";
+import { buildSample, Mutant } from "./sample.ts";
 
-const SEEDS_PER_CHECK = 10;
-/** A mutant that makes a check take so many times as long counts as killed by it, as an endless loop would. */
-const SLOWER = 10;
-const LEAST_PATIENCE_MS = 60_000;
-const TESTS_MS = 900_000;
+/** A mutant that makes a check take so many times as long, and so much longer, is killed by it, as an endless loop is. */
+const [SLOWER, LONGER_MS] = [4, 25_000];
 
 const command = commandLine(
   "npm run tool -- mutation-score",
-  `Draws a random sample of Stryker's mutants in spec, replication, requests, sessions and persistence. Runs each against the
-  generated checks that reach it (simulator, paths, searches), and the survivors against the tests without processes.
-  It takes hours, saves its work in runs/mutation-SEED, and goes on from there when it is called again.
+  `Draws a random sample of Stryker's mutants in spec, replication, requests, sessions and persistence. Runs them against the
+  generated checks (simulator, paths, searches), and the survivors against the tests. It takes an hour or more, saves its
+  work in runs/mutation-SEED, and goes on from there when it is called again.
 
   Exit code: 0 done, 2 wrong usage.`,
 )
   .option("--seed <n>", "of the sample", integer(0), 1)
   .option("--size <n>", "number of mutants in a new sample", integer(1), 300)
-  .option("--simulated <n>", "number of simulated runs among the checks", integer(0), 200)
-  .option("--slowest <s>", "leave out the checks that take longer", atLeast(1), 120)
-  .option("--budget <s>", "time of generated checks for each mutant", atLeast(1), 120)
+  .option("--simulated <n>", "number of simulated runs among the checks", integer(0), 300)
+  .option("--slowest <s>", "leave out the checks that take longer", atLeast(1), 90)
+  .option("--no-system", "leave out the tests with processes")
   .option("--processes <n>", "number of checks at the same time", integer(1), availableParallelism());
 type Options = OptionsOf<typeof command>;
 
 const Progress = S.Struct({
   population: S.Int,
   sample: S.Array(Mutant),
-  /** By name of a generated check: its duration, and how often it reaches each mutant. null: it is too slow. */
-  checks: S.mutable(
-    S.Record({
-      key: S.String,
-      value: S.NullOr(S.Struct({ ms: S.Number, hits: S.Record({ key: S.String, value: S.Number }) })),
-    }),
-  ),
-  /** By id: the name of the generated check that has killed the mutant, "tests", or null if it has survived. */
-  killers: S.mutable(S.Record({ key: S.String, value: S.NullOr(S.String) })),
+  /** By name of a check that is done: false if it was left out, because it fails without mutants or is too slow. */
+  checks: S.mutable(S.Record({ key: S.String, value: S.Boolean })),
+  /** The ids of the mutants whose places a check has reached. */
+  reached: S.mutable(S.Array(S.String)),
+  /** By id: the name of the check that has killed the mutant. */
+  killers: S.mutable(S.Record({ key: S.String, value: S.String })),
 });
 type Progress = typeof Progress.Type;
 
-/** The arguments of Node for each generated check, by name. */
-function generatedChecks(simulated: number): Map<string, string[]> {
-  const simulate = "build/linearizability/simulation/main.js --threads 1 --no-explain".split(" ");
-  const firstSeeds = Array.from(
-    { length: Math.ceil(simulated / SEEDS_PER_CHECK) },
-    (_, at) => 1 + at * SEEDS_PER_CHECK,
-  );
-  return new Map([
-    ...firstSeeds.map((from): [string, string[]] => [
-      `simulator from ${from}`,
-      [...simulate, "--from", `${from}`, "--seeds", `${SEEDS_PER_CHECK}`],
-    ]),
-    ...CHARTS_UNDER_TEST.map(({ machine: { id } }): [string, string[]] => [
-      `paths ${id}`,
-      ["build/model-tests/conformance/paths/main.js", id],
-    ]),
-    ...CHECKS.filter(({ length }) => length === "quick").map(({ name }): [string, string[]] => [
-      `search ${name}`,
-      ["build/model-tests/suite/main.js", name],
-    ]),
-  ]);
-}
-
-async function main(options: Options): Promise<number> {
-  const folder = resolve(`runs/mutation-${options.seed}`);
+async function main({ seed, size, simulated, slowest, system, processes }: Options): Promise<number> {
+  const folder = resolve(`runs/mutation-${seed}`);
   const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
   if (!existsSync(file)) {
     rmSync(folder, { recursive: true, force: true });
-    const drawn = await buildSample(options.seed, options.size, copy);
-    writeJsonFile(Progress, file, { ...drawn, checks: {}, killers: {} });
+    writeJsonFile(Progress, file, { ...(await buildSample(seed, size, copy)), checks: {}, reached: [], killers: {} });
   }
   const progress = readJsonFile(Progress, file);
-  const checks = generatedChecks(options.simulated);
-  const node = (args: readonly string[], env: Record<string, string>, timeout: number) =>
-    execa(process.execPath, args, { cwd: copy, env, timeout: Math.ceil(timeout), reject: false, all: true });
-  const forEach = async <T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> => {
-    const queue = items.values();
-    const worker = async (): Promise<void> => {
-      for (const item of queue) await work(item).then(() => writeJsonFile(Progress, file, progress));
+  const tests = await testFiles(copy, ["unit", "models", ...(system ? ["system"] : [])]);
+  // These compare the charts with their pictures, so they kill a changed chart without judging it.
+  const isPicture = (test: string) => Number(test.startsWith("scripts/"));
+  const stages = [
+    [...generatedChecks(simulated).keys()],
+    tests.toSorted((a, b) => isPicture(a) - isPicture(b)).map((test) => `tests ${test}`),
+  ];
+  for (const stage of stages) {
+    const queue = stage.filter((check) => !(check in progress.checks)).values();
+    const work = async (): Promise<void> => {
+      const runner = new GeneratedRunner(copy, simulated);
+      runner.atLoad = (await runner.run({ check: null, active: [] }, slowest * 1000)).reached;
+      for (const check of queue) {
+        const run: Run = check.startsWith("tests ")
+          ? (active, withinMs) => runTest(copy, check.slice("tests ".length), active, withinMs)
+          : (active, withinMs) => runner.run({ check, active }, withinMs);
+        progress.checks[check] = await cull(progress, check, run, runner, slowest * 1000);
+        writeJsonFile(Progress, file, progress);
+      }
+      runner.keep(0);
     };
-    await Promise.all(Array.from({ length: options.processes }, worker));
-  };
-
-  const hook = pathToFileURL(join(copy, "build/scripts/mutation/coverage-main.js")).href;
-  const unmeasured = [...checks].filter(([name]) => !(name in progress.checks));
-  await forEach(unmeasured, async ([name, args]) => {
-    const counts = join(folder, encodeURIComponent(name));
-    const ran = await node(["--import", hook, ...args], { MUTANT_COVERAGE: counts }, options.slowest * 1000);
-    if (ran.failed && !ran.timedOut) throw new Error(`${name} fails without a mutant:\n${ran.all}`);
-    progress.checks[name] = ran.timedOut ? null : { ms: ran.durationMs, hits: hitsIn(readFileSync(counts, "utf8")) };
-    rmSync(counts, { force: true });
-    console.log(`${name}: ${ran.timedOut ? "too slow" : `${(ran.durationMs / 1000).toFixed(0)} s`}`);
-  });
-
-  async function killerOf({ id, file }: Mutant): Promise<string | null> {
-    const env = { [ACTIVE_MUTANT]: id };
-    for (const [name, ms] of mostPromising(progress, id, options.budget * 1000))
-      if ((await node(checks.get(name)!, env, Math.max(LEAST_PATIENCE_MS, SLOWER * ms))).failed) return name;
-    for (const project of ["unit", "models"]) {
-      const tests = ["node_modules/vitest/vitest.mjs", "related", "--run", "--bail=1", "--maxWorkers=1"];
-      if ((await node([...tests, "--passWithNoTests", "--project", project, file], env, TESTS_MS)).failed)
-        return "tests";
-    }
-    return null;
+    await Promise.all(Array.from({ length: processes }, work));
   }
-  const untried = progress.sample.filter(({ id }) => !(id in progress.killers));
-  await forEach(untried, async (mutant) => {
-    progress.killers[mutant.id] = await killerOf(mutant);
-    console.log(`${describe(mutant)}: ${progress.killers[mutant.id] ?? "SURVIVES"}`);
-  });
   console.log(scoreOf(progress));
   return 0;
 }
 
-/** Adds up the lines that the threads of one process have written. */
-function hitsIn(text: string): Record<string, number> {
-  const hits: Record<string, number> = {};
-  for (const line of text.trim().split("\n"))
-    for (const [id, count] of Object.entries<number>(JSON.parse(line))) hits[id] = (hits[id] ?? 0) + count;
-  return hits;
-}
+/** Notes the living mutants that the check kills. Returns false if the check does not pass without mutants. */
+async function cull(progress: Progress, check: string, run: Run, runner: GeneratedRunner, slowestMs: number) {
+  const { sample, killers, reached } = progress;
+  const living = (ids: readonly string[]) => ids.filter((id) => !(id in killers));
+  const all = living(sample.map(({ id }) => id));
+  const together = await run(all, slowestMs);
+  const sound = together.passed ? together : await run([], slowestMs);
+  if (!sound.passed) {
+    runner.keep(0);
+    return false;
+  }
+  const fails = async (ids: readonly string[]) => !(await run(ids, SLOWER * sound.ms + LONGER_MS)).passed;
+  /** Returns whether the mutants make the check fail together. `doFail`: this is known already. */
+  const halve = async (pool: readonly string[], doFail = false): Promise<boolean> => {
+    const ids = living(pool);
+    if (ids.length === 0) return false;
+    // A mutant is never called killed by inference.
+    if ((!doFail || ids.length === 1) && !(await fails(ids))) return false;
+    if (ids.length > 1) {
+      const [early, late] = [true, false].map((is) => ids.filter((id) => runner.atLoad.includes(id) === is));
+      const first = early!.length > 0 && late!.length > 0 ? late! : ids.slice(0, ids.length >> 1);
+      await halve(
+        ids.filter((id) => !first.includes(id)),
+        !(await halve(first)),
+      );
+    } else if (!check.startsWith("tests ") && !runner.atLoad.includes(ids[0]!) && (await fails([]))) {
+      // An earlier mutant has damaged the state of the warm process.
+      runner.keep(0);
+      if (await fails(ids)) kill(ids[0]!);
+    } else kill(ids[0]!);
+    return true;
+  };
+  const kill = (id: string): void => {
+    killers[id] ??= check;
+    console.log(`${Object.keys(killers).length} ${check} kills ${describe(sample.find((it) => it.id === id)!)}`);
+  };
 
-/**
- * The checks that reach a mutant, as far as the budget goes. Simulator, paths and searches take turns, and of each kind
- * those come first that reach it most often per second.
- */
-function mostPromising({ checks }: Progress, id: string, budgetMs: number): [name: string, ms: number][] {
-  const taken = new Map<string, number>();
-  let spentMs = 0;
-  return Object.entries(checks)
-    .flatMap(([name, check]) => (check?.hits[id] ? [{ name, ms: check.ms, rate: check.hits[id] / check.ms }] : []))
-    .sort((a, b) => b.rate - a.rate)
-    .map(({ name, ms }) => {
-      const kind = name.split(" ")[0]!;
-      taken.set(kind, (taken.get(kind) ?? 0) + ms);
-      return { name, ms, endMs: taken.get(kind)! };
-    })
-    .sort((a, b) => a.endMs - b.endMs)
-    .filter(({ ms }) => {
-      spentMs += ms;
-      return spentMs - ms < budgetMs;
-    })
-    .map(({ name, ms }) => [name, ms]);
+  const suspects = all.filter((id) => sound.reached.includes(id));
+  // Half of the mutants die in the first check that reaches them, which makes pools useless there.
+  const [known, fresh] = [true, false].map((is) => suspects.filter((id) => reached.includes(id) === is));
+  reached.push(...fresh!);
+  if (together.passed) return true;
+  for (const id of fresh!) await halve([id]);
+  await halve(known!, fresh!.length === 0);
+  return true;
 }
 
 function describe({ file, line, original, replacement }: Mutant): string {
@@ -158,14 +132,18 @@ function describe({ file, line, original, replacement }: Mutant): string {
   return `${file}:${line} \`${short(original)}\` → \`${short(replacement)}\``;
 }
 
-function scoreOf({ population, sample, killers }: Progress): string {
-  const survivors = sample.filter(({ id }) => killers[id] === null);
-  const byTests = sample.filter(({ id }) => killers[id] === "tests").length;
+function scoreOf({ population, sample, checks, reached, killers }: Progress): string {
+  const survivors = sample.filter(({ id }) => !(id in killers));
+  const killedBy = (kind: string) => Object.values(killers).filter((check) => check.startsWith(kind)).length;
   const share = (count: number) => `${count} (${Math.round((100 * count) / sample.length)} %)`;
+  const [simulator, paths, search, tests] = ["simulator", "paths", "search", "tests"].map(killedBy);
   return [
+    "Checks that are too slow, or fail in the instrumented copy:",
+    ...Object.keys(checks).flatMap((check) => (checks[check] ? [] : [`  ${check}`])),
     "Survivors:",
-    ...survivors.map((mutant) => `  ${describe(mutant)}`),
-    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(sample.length - survivors.length - byTests)}, and with the tests ${share(sample.length - survivors.length)}.`,
+    ...survivors.map((it) => `  ${describe(it)}${reached.includes(it.id) ? "" : " (never reached)"}`).sort(),
+    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
+    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures. In all: ${share(killedBy(""))}.`,
   ].join("\n");
 }
 

@@ -1,6 +1,6 @@
-/** Draws mutants with Stryker's instrumenter, and builds a copy of the checkout in which a variable switches each on. */
+/** Draws mutants with Stryker's instrumenter, and builds a copy of the checkout in which each has a switch. */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import * as S from "effect/Schema";
 import { execa } from "execa";
@@ -12,7 +12,6 @@ const MUTATED = /^(spec|src\/server\/(replication|requests|sessions|persistence)
 const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|charts\.ts|event-sources\.ts)/;
 
 export const Mutant = S.Struct({
-  /** The value of `ACTIVE_MUTANT` that switches it on. */
   id: S.String,
   file: S.String,
   line: S.Int,
@@ -20,9 +19,6 @@ export const Mutant = S.Struct({
   replacement: S.String,
 });
 export type Mutant = typeof Mutant.Type;
-
-/** The variable that instrumented code reads. */
-export const ACTIVE_MUTANT = "__STRYKER_ACTIVE_MUTANT__";
 
 /** Returns the sample, and the number of all mutants. */
 export async function buildSample(seed: number, size: number, copy: string) {
@@ -39,7 +35,7 @@ export async function buildSample(seed: number, size: number, copy: string) {
       .filter(({ mutate }) => mutate.length > 0),
   );
   for (const name of tracked) cpSync(inCheckout(name), join(copy, name));
-  for (const { name, content } of files) writeFileSync(join(copy, name), content);
+  for (const { name, content } of files) writeFileSync(join(copy, name), withSwitches(name, content));
   symlinkSync(inCheckout("node_modules"), join(copy, "node_modules"));
   await execa(process.execPath, ["bin/build.js"], { cwd: copy });
 
@@ -54,6 +50,12 @@ export async function buildSample(seed: number, size: number, copy: string) {
     return { id: ids.get(keyOf(mutant))!, file, line: start.line + 1, original, replacement };
   });
   return { sample, population: all.length };
+}
+
+/** Stryker's own switch holds one mutant at a time. */
+function withSwitches(file: string, code: string): string {
+  const switches = relative(dirname(file), "scripts/mutation/switches.ts");
+  return `import { isActive as isActive$ } from "${switches}";\n${code.replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("').replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0")}`;
 }
 
 function instrument(files: Parameters<Instrumenter["instrument"]>[0]) {
