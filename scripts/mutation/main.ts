@@ -42,6 +42,8 @@ const Progress = S.Struct({
   reached: S.mutable(S.Array(S.String)),
   /** By id: the name of the check that has killed the mutant. */
   killers: S.mutable(S.Record({ key: S.String, value: S.String })),
+  /** By id, if not 0. A mutant that fails only together with others of its team goes to the next team. */
+  teams: S.mutable(S.Record({ key: S.String, value: S.Int })),
 });
 type Progress = typeof Progress.Type;
 
@@ -50,7 +52,13 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
   const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
   if (!existsSync(file)) {
     rmSync(folder, { recursive: true, force: true });
-    writeJsonFile(Progress, file, { ...(await buildSample(seed, size, copy)), checks: {}, reached: [], killers: {} });
+    writeJsonFile(Progress, file, {
+      ...(await buildSample(seed, size, copy)),
+      checks: {},
+      reached: [],
+      killers: {},
+      teams: {},
+    });
   }
   const progress = readJsonFile(Progress, file);
   const tests = await testFiles(copy, ["unit", "models", ...(system ? ["system"] : [])]);
@@ -82,48 +90,49 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
 
 /** Notes the living mutants that the check kills. Returns false if the check does not pass without mutants. */
 async function cull(progress: Progress, check: string, run: Run, runner: GeneratedRunner, slowestMs: number) {
-  const { sample, killers, reached } = progress;
-  const living = (ids: readonly string[]) => ids.filter((id) => !(id in killers));
-  const all = living(sample.map(({ id }) => id));
-  const together = await run(all, slowestMs);
+  const { sample, killers, reached, teams } = progress;
+  const isEarly = (id: string) => Number(runner.atLoad.includes(id));
+  const ids = sample.map(({ id }) => id).sort((a, b) => isEarly(b) - isEarly(a));
+  const living = (team: number) => ids.filter((id) => !(id in killers) && (teams[id] ?? 0) === team);
+  const together = await run(living(0), slowestMs);
   const sound = together.passed ? together : await run([], slowestMs);
   if (!sound.passed) {
     runner.keep(0);
     return false;
   }
-  const fails = async (ids: readonly string[]) => !(await run(ids, SLOWER * sound.ms + LONGER_MS)).passed;
-  /** Returns whether the mutants make the check fail together. `doFail`: this is known already. */
-  const halve = async (pool: readonly string[], doFail = false): Promise<boolean> => {
-    const ids = living(pool);
-    if (ids.length === 0) return false;
-    // A mutant is never called killed by inference.
-    if ((!doFail || ids.length === 1) && !(await fails(ids))) return false;
-    if (ids.length > 1) {
-      const [early, late] = [true, false].map((is) => ids.filter((id) => runner.atLoad.includes(id) === is));
-      const first = early!.length > 0 && late!.length > 0 ? late! : ids.slice(0, ids.length >> 1);
-      await halve(
-        ids.filter((id) => !first.includes(id)),
-        !(await halve(first)),
-      );
-    } else if (!check.startsWith("tests ") && !runner.atLoad.includes(ids[0]!) && (await fails([]))) {
-      // An earlier mutant has damaged the state of the warm process.
+  const fails = async (pool: readonly string[]) =>
+    pool.length > 0 && !(await run(pool, SLOWER * sound.ms + LONGER_MS)).passed;
+  const kills = async (id: string): Promise<boolean> => {
+    if (id in killers) return true;
+    if (!(await fails([id]))) return false;
+    // An earlier mutant may have damaged the state of a warm process.
+    if (!check.startsWith("tests ") && !isEarly(id) && !(await run([], slowestMs)).passed) {
       runner.keep(0);
-      if (await fails(ids)) kill(ids[0]!);
-    } else kill(ids[0]!);
-    return true;
-  };
-  const kill = (id: string): void => {
+      if (!(await fails([id]))) return false;
+    }
     killers[id] ??= check;
     console.log(`${Object.keys(killers).length} ${check} kills ${describe(sample.find((it) => it.id === id)!)}`);
+    return true;
   };
 
-  const suspects = all.filter((id) => sound.reached.includes(id));
+  const fresh = ids.filter((id) => sound.reached.includes(id) && !reached.includes(id));
+  reached.push(...fresh);
   // Half of the mutants die in the first check that reaches them, which makes pools useless there.
-  const [known, fresh] = [true, false].map((is) => suspects.filter((id) => reached.includes(id) === is));
-  reached.push(...fresh!);
-  if (together.passed) return true;
-  for (const id of fresh!) await halve([id]);
-  await halve(known!, fresh!.length === 0);
+  if (!together.passed) for (const id of fresh) await kills(id);
+  for (let team = together.passed ? 1 : 0; team <= Math.max(0, ...Object.values(teams)); team++) {
+    const suspects = () => living(team).filter((id) => sound.reached.includes(id));
+    for (let pool = suspects(); await fails(pool); pool = suspects()) {
+      // Looks for the shortest beginning of the pool that fails. A warm process serves all that have every early mutant.
+      const early = pool.filter(isEarly).length;
+      let [passing, failing] = [0, pool.length];
+      while (failing - passing > 1) {
+        const length = passing < early && early < failing ? early : (passing + failing) >> 1;
+        if (await fails(pool.slice(0, length))) failing = length;
+        else passing = length;
+      }
+      if (!(await kills(pool[passing]!))) teams[pool[passing]!] = team + 1;
+    }
+  }
   return true;
 }
 
