@@ -81,7 +81,9 @@ export class Monitor {
 
   /** `isExcused`: whether a fault of the server's disk explains errors. */
   reported(id: number, { level, message, data }: Report, isExcused: boolean): void {
-    if ((level === "error" && !isExcused) || message.startsWith("an event that its chart"))
+    // Two servers that answer each other's answers run into the limit of the election port.
+    const isStorm = String(data?.["reason"]).endsWith("messages within a second");
+    if ((level === "error" && !isExcused) || isStorm || message.startsWith("an event that its chart"))
       this.fail("NoComplaint", `server ${id} reports: ${message} ${JSON.stringify(data ?? {})}`);
   }
 

@@ -119,7 +119,10 @@ export class SimulatedCluster implements Testbed {
   }
 
   async serves(timeoutMs: number): Promise<void> {
-    const serve = () => this.servers.every((server) => server.healthy && this.role(server) !== "looking");
+    // A follower may not have noticed yet that its leader is gone.
+    const epochs = () => new Set(this.servers.map(({ process }) => process.server!.member.peer.context.currentEpoch));
+    const serve = () =>
+      this.servers.every((server) => server.healthy && this.role(server) !== "looking") && epochs().size === 1;
     await this.#until("every server to serve", () => serve() || undefined, timeoutMs);
   }
 

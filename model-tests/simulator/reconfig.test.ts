@@ -343,3 +343,40 @@ test("a server that only its own file lists as an observer follows, without a ne
   expect(member.peer.state).toBe("following.broadcast");
   expect(counters.elections).toBeLessThan(3);
 });
+
+test("a voter that has missed a reconfig votes for the joiner that the others prefer", async () => {
+  const world = new World({ seed: 1, servers: 4, listed: 3, ...IN_STEPS });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  world.server(4).start();
+  await world.until(() => world.serving().length === 4, 10_000);
+  const zk = clientOf(world, 3);
+  await world.get(zk.create("/a"));
+  await world.run(100);
+  world.network.cut("s3", "s2");
+  zk.reconfig({ joining: [member(4)] }).catch(() => {});
+  // Servers 1 and 4 log the change, and hear no commit. Server 2 does not even know the address of server 4.
+  await world.run(2.5);
+  world.server(3).crash(true);
+  expect(await world.until(() => world.leader()?.name === "s4" && world.serving().length === 3, 10_000)).toBe(true);
+  expect(votersOf(world, 2)).toEqual([1, 2, 3, 4]);
+  expect(world.complaints()).toEqual([]);
+});
+
+test("a learner needs no quorum of the old configuration after a reconfig that came during its synchronization", async () => {
+  for (let ms = 0; ms < 8; ms += 1.5) {
+    const world = new World({ seed: 1, servers: 5, ...IN_STEPS, config: `${IN_STEPS.config}\ncommitLogCount=1` });
+    world.start();
+    await world.until(() => world.serving().length === 5, 10_000);
+    const zk = clientOf(world, 5);
+    world.server(1).crash(true);
+    for (const path of ["/a", "/b", "/c"]) await world.get(zk.create(path));
+    Object.defineProperty(world.server(5).server!.replica, "mostLogBytes", { value: 1 });
+    world.server(1).start();
+    await world.until(() => world.server(1).server!.member.peer.matches("following"), 10_000);
+    await world.run(ms);
+    await world.get(zk.reconfig({ leaving: ["2"] }));
+    await world.run(100);
+    expect(world.server(1).server!.member.quorum, `after ${ms} ms`).toEqual({ voters: [1, 3, 4, 5] });
+  }
+});

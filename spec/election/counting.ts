@@ -24,7 +24,10 @@ export interface ElectionContext extends ElectionInput {
    * them to find a running ensemble.
    */
   readonly outOfElection: Readonly<Record<number, Ballot>>;
-  /** Votes of servers that have left the leader elected by this server before it was established. */
+  /**
+   * Votes of servers that have left the leader elected by this server before it was established. They are kept through
+   * the next election.
+   */
   readonly departed: Readonly<Record<number, Vote>>;
   /** Voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
@@ -52,14 +55,18 @@ export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
 
 /**
  * Candidates that may be voted for: servers in our configuration, or in the configuration of the voter that proposes
- * them.
+ * them. That voter may also know a configuration that it does not send: a reconfig that it has only logged, or that of
+ * the voter whose vote it has adopted. So its candidate is eligible even if no known configuration has it. Otherwise
+ * neither of us could ever adopt the other's vote. The candidate needs the quorums that it knows of to be established.
  */
-export const eligible = ({ quorum }: ElectionContext, event: Notification): QuorumConfig =>
-  event.quorum === undefined ? quorum : { ...quorum, also: [...(quorum.also ?? []), event.quorum] };
+export function eligible({ quorum, self }: ElectionContext, event: Notification): QuorumConfig {
+  const { leader } = event.vote;
+  const known = event.quorum === undefined ? quorum : { ...quorum, also: [...(quorum.also ?? []), event.quorum] };
+  const isVouchedFor = event.state === "LOOKING" && event.vote.zxid !== NO_ZXID && leader !== self;
+  return isVouchedFor && !isVoter(known, leader) ? { voters: [leader] } : known;
+}
 
-/**
- * Whether both the sender and its candidate are eligible. All other notifications are answered but never counted (E4).
- */
+/** Whether the sender is a voter and its candidate is eligible. Other notifications are never counted (E4). */
 export const counts = ({ context, event }: { context: ElectionContext; event: ElectionEvent }): boolean =>
   event.type === "NOTIFICATION" &&
   isVoter(context.quorum, event.from) &&
@@ -157,9 +164,11 @@ export function leadsByItsOwnConfiguration(context: ElectionContext, event: Noti
 
 /**
  * Whether no better vote can arrive any more. The candidate itself need not have voted, because it could only change to
- * a vote that is already known.
+ * a vote that is already known. But a better vote can come through a voter from a server that we do not reach or know.
+ * If that has undone our last decision, it would do so in every round, so this time we wait.
  */
 export const everyoneSpoke = (context: ElectionContext): boolean =>
+  Object.keys(context.departed).length === 0 &&
   votersOf(context.quorum).every((id) => {
     if (id === context.self || id === context.proposal.leader) return true;
     const ballot = context.ballots[id];

@@ -103,7 +103,9 @@ export const electionMachine = setup({
     /** A notification from a server that is a voter only in a different configuration. */
     fromOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && event.quorum !== undefined && !counts({ context, event }),
-    foreignLooking: ({ context, event }) => isNotification(event, "LOOKING") && !counts({ context, event }),
+    /** A server in a later round would not count our answer, but answer it, and so on without end. */
+    foreignLooking: ({ context, event }) =>
+      isNotification(event, "LOOKING") && !counts({ context, event }) && event.vote.electionEpoch <= context.round,
     /** The vote changes our proposal or our round, so all voters must be notified. */
     changesProposal: ({ context, event }) =>
       isNotification(event, "LOOKING") &&
@@ -350,7 +352,7 @@ export const electionMachine = setup({
       states: {
         awaitingEpoch: {
           description: "The leader needs a quorum to establish its epoch, and voters may still change their votes.",
-          exit: assign({ departed: {} }),
+          entry: assign({ departed: {} }),
           on: {
             NOTIFICATION: [
               {
@@ -372,7 +374,10 @@ export const electionMachine = setup({
             ],
           },
         },
-        established: { description: "The leader's epoch is established. This server follows it or is the leader." },
+        established: {
+          description: "The leader's epoch is established. This server follows it or is the leader.",
+          entry: assign({ departed: {} }),
+        },
       },
     },
   },

@@ -327,3 +327,23 @@ test("a voter that has lost its history does not help to elect a leader, but joi
   one.hear(3, vote(2), "FOLLOWING");
   expect(one.chart.matches("settled")).toBe(true);
 });
+
+test("a server that is no voter here and is in a later round gets no answer, which it would only answer", () => {
+  const one = election();
+  one.look();
+  one.asked();
+  one.hear(9, vote(9, 99, 2, 9));
+  expect(one.asked()).toEqual([]);
+});
+
+test("a voter's vote for an unknown server is adopted, but not its vote for us while we are no voter", () => {
+  const one = election({ voters: [1, 2, 3, 4, 5] });
+  one.look();
+  one.asked();
+  one.hear(2, vote(9, 99));
+  expect(one.said()).toEqual([{ type: "notification.broadcast", vote: vote(9, 99) }]);
+  const observer = election({ self: 9, voters: [2] });
+  observer.look();
+  observer.hear(2, vote(9, 99));
+  expect(observer.asked().map(({ type }) => type)).not.toContain("election.decided");
+});

@@ -13,7 +13,7 @@ import {
   reconfigMachine,
 } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import { type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { epochOf, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
@@ -284,7 +284,9 @@ export class LiveReconfiguration {
     const { appliesUncommitted } = member;
     // A leader's initial history is committed when its epoch is established, and not before.
     const synchronizes = member.roles.learner?.history != null;
-    const note = membership.activate(configuration, !appliesUncommitted && !synchronizes);
+    const isOfThisEpoch =
+      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) === member.peer.context.newEpoch;
+    const note = membership.activate(configuration, !appliesUncommitted && (!synchronizes || isOfThisEpoch));
     this.#reached("APPLIED", this.#listed);
     if (appliesUncommitted) return;
     const removed = this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
