@@ -2,14 +2,21 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import * as S from "effect/Schema";
 import { execa } from "execa";
 import { copyBuildWith, type Edit } from "../../model-tests/mutants/edited-build.ts";
 import { SERVERS_DELETIONS } from "../../model-tests/mutants/servers-mutants.ts";
 import { atLeast, commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { PLANTED_FAULTS, RETURNED_BUGS } from "../planted-faults/faults.ts";
 
-const BUGS: readonly (Edit & { readonly name: string })[] = [...RETURNED_BUGS, ...SERVERS_DELETIONS, ...PLANTED_FAULTS]
+const Bugs = S.Array(S.Struct({ name: S.String, file: S.String, before: S.String, after: S.String, how: S.String }));
+const OUR_BUGS: readonly (Edit & { readonly name: string })[] = [
+  ...RETURNED_BUGS,
+  ...SERVERS_DELETIONS,
+  ...PLANTED_FAULTS,
+]
   // The simulator has its own host.
   .filter(({ file }) => !file.startsWith("src/host/"));
 
@@ -20,12 +27,14 @@ const command = commandLine(
   Exit code: 0 all bugs were found, 1 one was missed, 2 wrong usage.`,
 )
   .argument("[names...]", "only the bugs whose names contain one of these texts")
+  .option("--file <json>", "other bugs than ours, as in linearizability/planted-faults/blind-bugs-1.json")
   .option("--seconds <n>", "the time for each bug", atLeast(1), 240)
   .option("--threads <n>", "number of runs at the same time", integer(1), availableParallelism())
-  .addHelpText("after", ["", "Bugs:", ...BUGS.map(({ name }) => `  ${name}`)].join("\n"));
+  .addHelpText("after", ["", "Our bugs:", ...OUR_BUGS.map(({ name }) => `  ${name}`)].join("\n"));
 
-await runTool(command, async (names, { seconds, threads }) => {
-  const chosen = BUGS.filter(({ name }) => names.length === 0 || names.some((text) => name.includes(text)));
+await runTool(command, async (names, { file, seconds, threads }) => {
+  const bugs = file === undefined ? OUR_BUGS : readJsonFile(Bugs, file);
+  const chosen = bugs.filter(({ name }) => names.length === 0 || names.some((text) => name.includes(text)));
   if (chosen.length === 0) throw new UsageError("No bug has such a name; --help lists them.");
   let missed = 0;
   for (const bug of chosen) {
