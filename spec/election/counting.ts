@@ -24,11 +24,10 @@ export interface ElectionContext extends ElectionInput {
    * them to find a running ensemble.
    */
   readonly outOfElection: Readonly<Record<number, Ballot>>;
-  /**
-   * Votes of servers that have left the leader elected by this server before it was established. They are kept through
-   * the next election.
-   */
+  /** Votes of servers that have left the leader elected by this server before it was established. */
   readonly departed: Readonly<Record<number, Vote>>;
+  /** Whether this server's last decision was undone by a vote for a server that it does not know or does not reach. */
+  readonly wasSurprised: boolean;
   /** Voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
   readonly intervalMs: number;
@@ -168,7 +167,7 @@ export function leadsByItsOwnConfiguration(context: ElectionContext, event: Noti
  * If that has undone our last decision, it would do so in every round, so this time we wait.
  */
 export const everyoneSpoke = (context: ElectionContext): boolean =>
-  Object.keys(context.departed).length === 0 &&
+  !context.wasSurprised &&
   votersOf(context.quorum).every((id) => {
     if (id === context.self || id === context.proposal.leader) return true;
     const ballot = context.ballots[id];
@@ -193,3 +192,7 @@ export const outvoted = (context: ElectionContext, { from, vote }: Notification)
     const other = id === from ? vote : context.departed[id];
     return other !== undefined && sameVote(other, vote);
   });
+
+/** Whether `everyoneSpoke` would not have waited for the candidate of this vote. */
+export const surprises = ({ quorum, unreachable }: ElectionContext, { vote }: Notification): boolean =>
+  !isVoter(quorum, vote.leader) || unreachable.includes(vote.leader);

@@ -25,6 +25,7 @@ import {
   type Notification,
   outvoted,
   settledEnsemble,
+  surprises,
 } from "./counting.ts";
 import { type Ballot, beats } from "./vote-order.ts";
 
@@ -143,6 +144,7 @@ export const electionMachine = setup({
     ballots: {},
     outOfElection: {},
     departed: {},
+    wasSurprised: false,
     unreachable: [],
     intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
   }),
@@ -352,14 +354,18 @@ export const electionMachine = setup({
       states: {
         awaitingEpoch: {
           description: "The leader needs a quorum to establish its epoch, and voters may still change their votes.",
-          entry: assign({ departed: {} }),
+          entry: assign({ wasSurprised: false }),
+          exit: assign({ departed: {} }),
           on: {
             NOTIFICATION: [
               {
                 guard: "outvoted",
                 description: "The leader or a quorum votes for another server.",
                 actions: [
-                  assign({ departed: ({ context, event }) => ({ ...context.departed, [event.from]: event.vote }) }),
+                  assign(({ context, event }) => ({
+                    departed: { ...context.departed, [event.from]: event.vote },
+                    wasSurprised: surprises(context, event),
+                  })),
                   answer(true),
                   { type: "effect", params: { type: "election.outvoted" } },
                 ],
@@ -374,10 +380,7 @@ export const electionMachine = setup({
             ],
           },
         },
-        established: {
-          description: "The leader's epoch is established. This server follows it or is the leader.",
-          entry: assign({ departed: {} }),
-        },
+        established: { description: "The leader's epoch is established. This server follows it or is the leader." },
       },
     },
   },

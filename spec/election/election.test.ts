@@ -309,6 +309,10 @@ test("a follower starts a new election when its leader does, unless its epoch is
     { type: "election.outvoted" },
   ]);
   settle();
+  // That vote was for a server that it does not reach, and may come again in this round.
+  expect(one.delayMs()).toBe(200);
+  one.fire();
+  one.asked();
   one.chart.send({ type: "EPOCH_ESTABLISHED", epoch: 1 as Epoch });
   one.hear(2, vote(3, 0, 3));
   expect(one.asked()).toEqual([{ type: "notification.answer", to: 2, vote: vote(2, 0, 2, 1), settled: true }]);
