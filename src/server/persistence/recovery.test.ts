@@ -293,6 +293,15 @@ describe("the start is refused without changing the disk if", () => {
     );
   });
 
+  test.each([
+    ["2000000000", true],
+    ["x", false],
+  ])("an epoch file reads %s, with advice if that is an impossible epoch", (text, isAdvised) => {
+    const server = StorageHarness.fresh();
+    server.disk.put("snap", "acceptedEpoch", Buffer.from(text));
+    expect(server.restarted().last("STORAGE_FAILED")?.message.includes("no ensemble can have reached")).toBe(isAdvised);
+  });
+
   test("acceptedEpoch is older than currentEpoch", () => {
     expect(refused((_log, disk) => disk.put("snap", "currentEpoch", Buffer.from("3")))).toBe(
       "ACCEPTED_EPOCH_BEHIND snap/acceptedEpoch 0",

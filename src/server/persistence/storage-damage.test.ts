@@ -159,3 +159,16 @@ test("the simulated disk loses and tears unsynced writes", () => {
     "abcde x",
   ]);
 });
+
+test("the beginning of a record that no server would write is damage, not an unfinished write", () => {
+  const server = small(0);
+  const whole = server.disk.files("log").get("log.1")!;
+  const last = 16 + (2 * (whole.length - 64 - 16)) / 3;
+  const torn = whole.subarray(0, last + 40);
+  expect(restartedWith(server, "log", "log.1", torn).lastZxid).toBe(2);
+  // The upper half of a checksum is zero, and a length is positive.
+  for (const bit of [0, 31, 8 * 8 + 7])
+    expect(restartedWith(server, "log", "log.1", flipped(torn, last * 8 + bit)).failure).toBe(
+      `CORRUPT_RECORD log/log.1 ${last}`,
+    );
+});

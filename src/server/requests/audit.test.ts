@@ -1,6 +1,7 @@
 /** The lines are those of Apache ZooKeeper 3.8.0 for the same requests, except for the session id. */
 import { expect, test } from "vitest";
 import { OpCode } from "../../common/protocol/opcodes.ts";
+import { decodeTxn } from "../../common/protocol/txn.ts";
 import * as op from "../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import { Audit, auditLine } from "./audit.ts";
@@ -85,4 +86,17 @@ test("a write whose outcome was lost with a leader is logged as invoked", () => 
   client.ask(...op.remove("/a"));
   server.restartRole();
   expect(lines).toEqual(["user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=invoked"]);
+});
+
+test("a write that the leader has dropped is logged as invoked when the session's next one is applied", () => {
+  const { server, lines } = audited();
+  const client = server.connect();
+  server.immediate = false;
+  client.ask(...op.remove("/dropped"));
+  client.ask(...op.create("/applied"));
+  server.apply(decodeTxn(server.entries.at(-1)!));
+  expect(lines.map((line) => line.replace(/.*znode=(\S+).*result=/, "$1 "))).toEqual([
+    "/dropped invoked",
+    "/applied success",
+  ]);
 });

@@ -24,7 +24,7 @@ describe("settings do not influence what counts as damage:", () => {
   });
 
   test("an incomplete long record at the end is removed, however long it is", () => {
-    for (const left of [100, 17 * MIB, 20 * MIB]) {
+    for (const left of [13, 25, 31, 100, 17 * MIB, 20 * MIB]) {
       const server = withLongRecord((log, at) => log.subarray(0, at + left));
       expect(server.lastZxid).toBe(3);
       expect(server.told).toContain("TORN_RECORD");

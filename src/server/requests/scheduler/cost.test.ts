@@ -7,6 +7,7 @@ import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import { workOfRead, workOfWrite } from "./cost.ts";
 
 const MIB = 2 ** 20;
 
@@ -26,6 +27,45 @@ function withEphemerals(count: number): {
   expect(greedy.one(...op.multi(ops)).err).toBe(ErrorCode.OK);
   return { server, greedy, witness };
 }
+
+describe("the estimated work", () => {
+  const LONG = 64 * 1024;
+  const data = Buffer.alloc(LONG, "d");
+  const path = "/p".repeat(LONG / 2);
+  const acl = Array.from({ length: LONG / 32 }, () => ({ perms: 31, scheme: "digest", id: "0123456789abcd" }));
+  const deletions = Array.from({ length: LONG / 16 }, () => op.remove("/p"));
+
+  test.each([
+    ["of a short write", 0, op.create("/p")],
+    ["of data, which is only copied, in a create", 16, op.create("/p", { data })],
+    ["of data in a setData", 16, op.setData("/p", data)],
+    ["of data in a multi", 22, op.multi([op.create("/p", { data }), op.setData("/p", ""), op.check("/p")])],
+    ["of a long path in a create", 2064, op.create(path)],
+    ["of a long path in a delete", 2064, op.remove(path)],
+    ["of a long ACL after long data", 2080, op.create("/p", { data, acl })],
+    ["of a long ACL in a setACL", 2048, op.setAcl("/p", acl)],
+    ["of a multi with many operations", 4883, op.multi(deletions)],
+    ["of a quota", 8000, op.create("/zookeeper/quota/p/zookeeper_stats")],
+    ["of a quota in a multi", 8000, op.multi([op.check("/"), op.create("/zookeeper/quota/p/zookeeper_stats")])],
+    ["of a name like that of a quota", 0, op.multi([op.create("/zookeeper/quota/p/zookeeper_stat5")])],
+  ] as const)("%s is %i µs", (_, work, [type, write]) => {
+    const bytes = Buffer.concat([Buffer.alloc(8, 0x7f), op.bytesOf(write)]);
+    expect(workOfWrite(type, bytes, 8, bytes.length, 0)).toBe(work);
+  });
+
+  test.each([
+    ["ping", 0],
+    ["getData", 1 + 32 + 128 + 8],
+    ["getChildren", 1 + 2048],
+    ["getACL", 1 + 2048],
+    ["multiRead", 1 + 64 + 128],
+    ["getEphemerals", 1 + 500 + 100],
+    ["getAllChildrenNumber", 1 + 1000],
+  ] as const)("of a %s with a record of 1 KB and an answer of 128 KB is %i µs", (name, work) => {
+    const tree = { ephemeralCount: 1000, ephemeralPathBytes: 25_600, nodeCount: 16_000 };
+    expect(workOfRead(OpCode[name], 1024, 2 * LONG, tree)).toBe(work);
+  });
+});
 
 describe("limits of time:", () => {
   test("two hundred costly requests in one chunk are answered in order over many turns, while another client waits one turn", () => {

@@ -1,6 +1,7 @@
 /** Local sessions, as recorded from Apache ZooKeeper 3.8.0 with localSessionsEnabled. */
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
 import { request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
@@ -39,11 +40,22 @@ test("its first ephemeral znode makes it a session of the ensemble, once, and th
   expect(server.database.lastProcessedZxid).toBe(4);
   expect(server.database.sessions.has(client.sessionId)).toBe(true);
   expect(server.service.localSessionCount).toBe(0);
-  server.immediate = true;
-  const multi = server.connect();
-  multi.one(...op.multi([op.create("/p"), op.create("/m", { flags: 1 })]));
-  expect(server.database.sessions.has(multi.sessionId)).toBe(true);
 });
+
+test.each([0, 1, 2, 3])(
+  "each way to create a znode with the flags %i upgrades it only for an ephemeral one",
+  (flags) => {
+    for (const type of [OpCode.create, OpCode.create2]) {
+      const create = op.create("/n", { flags, type });
+      for (const way of [create, op.multi([op.create("/p"), create])]) {
+        const server = new StandaloneServer(LOCAL);
+        const client = server.connect();
+        expect(client.one(...way).err).toBe(ErrorCode.OK);
+        expect(server.database.sessions.has(client.sessionId)).toBe(flags % 2 === 1);
+      }
+    }
+  },
+);
 
 test("without upgrading it cannot create an ephemeral znode, and continues", () => {
   const server = new StandaloneServer({ ...LOCAL, localSessionsUpgradingEnabled: false });

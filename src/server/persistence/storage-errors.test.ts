@@ -1,0 +1,92 @@
+/** Whichever disk operation of a task fails, the task says so or is complete, and the next start has all that it must. */
+import { expect, test } from "vitest";
+import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
+import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
+
+const LAST = 11;
+const upTo = (last: number) => Array.from({ length: last }, (_, at) => at + 1);
+
+interface Task {
+  readonly name: string;
+  begin(server: StorageHarness): void;
+  /** The last txn afterwards. */
+  readonly last: number;
+  /** A task whose failure is only logged has none. */
+  readonly fact?: "RECOVERED" | "SNAPSHOT_TAKEN" | "EPOCH_WRITTEN" | "LOG_APPENDED";
+}
+
+const TASKS: readonly Task[] = [
+  { name: "a recovery", begin: ({ storage }) => storage.recover(), last: LAST, fact: "RECOVERED" },
+  { name: "a snapshot", begin: ({ storage }) => storage.snapshot("count"), last: LAST },
+  { name: "a purge", begin: ({ storage }) => storage.purge(), last: LAST },
+  {
+    name: "an epoch",
+    begin: ({ storage }) => storage.writeEpoch("acceptedEpoch", 1 as Epoch),
+    last: LAST,
+    fact: "EPOCH_WRITTEN",
+  },
+  {
+    name: "an append",
+    begin: (server) => {
+      server.log(LAST + 1, LAST + 9, 100);
+      server.storage.flush();
+    },
+    last: LAST + 9,
+    fact: "LOG_APPENDED",
+  },
+  ...upTo(LAST).flatMap((last): Task[] => [
+    { name: `TRUNC to ${last}`, begin: ({ storage }) => storage.truncate(last as Zxid), last, fact: "RECOVERED" },
+    {
+      name: `SNAP at ${last}`,
+      begin: ({ storage, database }) => {
+        database.clear();
+        for (const zxid of upTo(last)) database.apply(createTxn(zxid).txn);
+        storage.snapshot("sync");
+      },
+      last,
+      fact: "SNAPSHOT_TAKEN",
+    },
+  ]),
+];
+
+/** Snapshots at 0, 2, 4, 6 and 8; the last log has 9 to 11. */
+function serverWithHistory(): StorageHarness {
+  const server = StorageHarness.fresh();
+  for (let from = 1; from < 9; from += 2) {
+    server.logDurably(from, from + 1);
+    server.takeSnapshot();
+  }
+  server.logDurably(9, LAST);
+  server.facts.length = 0;
+  return server;
+}
+
+test.each(TASKS)("$name", ({ begin, last, fact }) => {
+  for (let failing = 0, operations = 1; failing <= operations; failing++) {
+    const server = serverWithHistory();
+    let asked = 0;
+    server.disk.fault = () => (asked++ === failing ? { code: "EIO" } : null);
+    begin(server);
+    server.settle();
+    operations = asked;
+    server.disk.fault = null;
+
+    const story = `operation ${failing} of ${operations} fails`;
+    const isComplete = fact === undefined || server.last(fact) !== undefined;
+    expect(isComplete, story).toBe(server.failure === undefined);
+    if (failing >= operations) expect([server.failure, server.storage.isQuiet]).toEqual([undefined, true]);
+    if (!isComplete) {
+      const effects = server.effects.length;
+      begin(server);
+      expect(server.effects.length, `${story}, and nothing follows`).toBe(effects);
+    }
+
+    const again = server.restarted();
+    expect(again.failure, story).toBeUndefined();
+    if (isComplete) expect(again.lastZxid, story).toBe(last);
+    expect(again.lastZxid, story).toBeGreaterThanOrEqual(Math.min(last, LAST));
+    expect(again.treeState, story).toBe(
+      treeAfter(upTo(again.lastZxid!).map((zxid) => createTxn(zxid, zxid > LAST ? 100 : 8).txn)),
+    );
+  }
+});
