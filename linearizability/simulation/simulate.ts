@@ -21,6 +21,7 @@ import { Recorder } from "../run/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { Disaster } from "./disaster.ts";
+import { leftoversOf } from "./leftovers.ts";
 import type { Failure } from "./monitor.ts";
 import { lackOfProgress, NOT_SURVIVED_YET, whoWaits } from "./progress.ts";
 import { FEATURES, PREFERS_SNAPSHOTS, type Schedule, type Strike } from "./schedule.ts";
@@ -269,10 +270,17 @@ class Simulation {
   /** All clients are gone. Those that could not close their sessions leave them to expire. */
   async #awaitExpiries(): Promise<void> {
     const { servers, monitor } = this.#cluster;
-    const left = () => Math.max(...servers.map(({ process }) => process.server?.database.sessions.size ?? 0));
-    for (const untilMs = this.#time.nowMs() + 2 * LONGEST_SESSION_MS; left() > 0; await this.#time.sleep(100))
-      if (this.#time.nowMs() > untilMs)
-        return monitor.fail("S8 sessions without a client expire", `${left()} sessions outlive all clients.`);
+    const left = () =>
+      servers.flatMap(({ id, process: { server } }) =>
+        server === null ? [] : leftoversOf(server).map((what) => `server ${id}: ${what}`),
+      );
+    for (const untilMs = this.#time.nowMs() + 2 * LONGEST_SESSION_MS; left().length > 0; await this.#time.sleep(100)) {
+      if (this.#time.nowMs() <= untilMs) continue;
+      const name = left().some((it) => it.includes(" sessions="))
+        ? "S8 sessions without a client expire"
+        : "NothingLeaks";
+      return monitor.fail(name, `This outlives all clients: ${left().join(", ")}.`);
+    }
   }
 
   /** Damage to a file may show only at the next start. */
