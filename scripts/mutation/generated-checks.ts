@@ -19,8 +19,13 @@ export function generatedChecks(simulatedRuns: number): Map<string, Named[1]> {
     { length: simulatedRuns },
     (_, at): Named => [`simulator ${at + 1}`, async () => (await simulate(scheduleOf(at + 1))).failures.length === 0],
   );
-  const paths = CHARTS_UNDER_TEST.map(
-    (chart): Named => [`paths ${chart.machine.id}`, async () => cover(chart).mismatches.length === 0],
+  const paths = CHARTS_UNDER_TEST.flatMap((chart) =>
+    chart.settings.map(
+      (setting): Named => [
+        `paths ${chart.machine.id}, ${setting.name}`,
+        async () => cover(chart, [setting], { first: true, single: true }).mismatches.length === 0,
+      ],
+    ),
   );
   const searches = CHECKS.filter(({ length }) => length === "quick").map(
     ({ name, load, symmetry = false, expected }): Named => [

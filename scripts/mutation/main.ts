@@ -12,7 +12,7 @@ import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../sr
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { generatedChecks } from "./generated-checks.ts";
 import { GeneratedRunner, type Run, runTest, testFiles } from "./runners.ts";
-import { buildSample, Mutant } from "./sample.ts";
+import { buildSample, compiles, Mutant } from "./sample.ts";
 
 /** A mutant that makes a check take so many times as long, and so much longer, is killed by it, as an endless loop is. */
 const [SLOWER, LONGER_MS] = [4, 25_000];
@@ -20,7 +20,7 @@ const [SLOWER, LONGER_MS] = [4, 25_000];
 const command = commandLine(
   "npm run tool -- mutation-score",
   `Draws a random sample of Stryker's mutants in spec, replication, requests, sessions and persistence. Runs them against the
-  generated checks (simulator, paths, searches), and the survivors against the tests. It takes an hour or more, saves its
+  generated checks (simulator, paths, searches), and the survivors against the tests and the compiler. It takes an hour or more, saves its
   work in runs/mutation-SEED, and goes on from there when it is called again.
 
   Exit code: 0 done, 2 wrong usage.`,
@@ -49,11 +49,11 @@ type Progress = typeof Progress.Type;
 
 async function main({ seed, size, simulated, slowest, system, processes }: Options): Promise<number> {
   const folder = resolve(`runs/mutation-${seed}`);
-  const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
+  const [copy, plainCopy, file] = [join(folder, "checkout"), join(folder, "plain"), join(folder, "progress.json")];
   if (!existsSync(file)) {
     rmSync(folder, { recursive: true, force: true });
     writeJsonFile(Progress, file, {
-      ...(await buildSample(seed, size, copy)),
+      ...(await buildSample(seed, size, copy, plainCopy)),
       checks: {},
       reached: [],
       killers: {},
@@ -83,6 +83,14 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
       runner.keep(0);
     };
     await Promise.all(Array.from({ length: processes }, work));
+  }
+  if (!("types" in progress.checks)) {
+    const survivors = progress.sample.filter(({ id }) => !(id in progress.killers));
+    const nothing = { ...progress.sample[0]!, from: 0, to: 0, replacement: "{}" };
+    progress.checks["types"] = await compiles(nothing, plainCopy);
+    for (const mutant of progress.checks["types"] ? survivors : [])
+      if (!(await compiles(mutant, plainCopy))) progress.killers[mutant.id] = "types";
+    writeJsonFile(Progress, file, progress);
   }
   console.log(scoreOf(progress));
   return 0;
@@ -145,14 +153,15 @@ function scoreOf({ population, sample, checks, reached, killers }: Progress): st
   const survivors = sample.filter(({ id }) => !(id in killers));
   const killedBy = (kind: string) => Object.values(killers).filter((check) => check.startsWith(kind)).length;
   const share = (count: number) => `${count} (${Math.round((100 * count) / sample.length)} %)`;
-  const [simulator, paths, search, tests] = ["simulator", "paths", "search", "tests"].map(killedBy);
+  const [simulator, paths, search, tests, types] = ["simulator", "paths", "search", "tests", "types"].map(killedBy);
   return [
     "Checks that are too slow, or fail in the instrumented copy:",
     ...Object.keys(checks).flatMap((check) => (checks[check] ? [] : [`  ${check}`])),
     "Survivors:",
     ...survivors.map((it) => `  ${describe(it)}${reached.includes(it.id) ? "" : " (never reached)"}`).sort(),
-    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
-    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures. In all: ${share(killedBy(""))}.`,
+    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests! - types!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
+    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures: ${share(killedBy("") - types!)}.`,
+    `The compiler rejects ${types} of the rest. In all: ${share(killedBy(""))}.`,
   ].join("\n");
 }
 

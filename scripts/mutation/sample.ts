@@ -15,13 +15,16 @@ export const Mutant = S.Struct({
   id: S.String,
   file: S.String,
   line: S.Int,
+  /** Offsets of the original in its file. */
+  from: S.Int,
+  to: S.Int,
   original: S.String,
   replacement: S.String,
 });
 export type Mutant = typeof Mutant.Type;
 
 /** Returns the sample, and the number of all mutants. */
-export async function buildSample(seed: number, size: number, copy: string) {
+export async function buildSample(seed: number, size: number, copy: string, plainCopy: string) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
     .filter((name) => MUTATED.test(name) && !OF_THE_CHECKS.test(name))
@@ -34,9 +37,11 @@ export async function buildSample(seed: number, size: number, copy: string) {
       .map((file) => ({ ...file, mutate: drawn.filter((it) => it.fileName === file.name).map((it) => it.location) }))
       .filter(({ mutate }) => mutate.length > 0),
   );
-  for (const name of tracked) cpSync(inCheckout(name), join(copy, name));
+  for (const folder of [copy, plainCopy]) {
+    for (const name of tracked) cpSync(inCheckout(name), join(folder, name));
+    symlinkSync(inCheckout("node_modules"), join(folder, "node_modules"));
+  }
   for (const { name, content } of files) writeFileSync(join(copy, name), withSwitches(name, content));
-  symlinkSync(inCheckout("node_modules"), join(copy, "node_modules"));
   await execa(process.execPath, ["bin/build.js"], { cwd: copy });
 
   const keyOf = ({ fileName, location, replacement }: (typeof all)[number]) =>
@@ -47,9 +52,28 @@ export async function buildSample(seed: number, size: number, copy: string) {
     const lines = sources.find(({ name }) => name === file)!.content.split("\n");
     const { start, end } = location;
     const original = lines[start.line]!.slice(start.column, start.line === end.line ? end.column : undefined);
-    return { id: ids.get(keyOf(mutant))!, file, line: start.line + 1, original, replacement };
+    const [from, to] = [start, end].map(({ line, column }) => [...lines.slice(0, line), ""].join("\n").length + column);
+    return { id: ids.get(keyOf(mutant))!, file, line: start.line + 1, from: from!, to: to!, original, replacement };
   });
   return { sample, population: all.length };
+}
+
+/** Whether the compiler accepts the mutant. Only one call may use the copy at a time. */
+export async function compiles({ file, from, to, replacement }: Mutant, plainCopy: string): Promise<boolean> {
+  const path = join(plainCopy, file);
+  const code = readFileSync(path, "utf8");
+  // Stryker replaces nodes of the syntax tree, so an expression may need parentheses.
+  const text = /^(\{\}$|case |default:)/.test(replacement) ? replacement : `(${replacement})`;
+  writeFileSync(path, code.slice(0, from) + text + code.slice(to));
+  // Only types count: that a name has become unused says nothing about the behaviour.
+  const options = ["--incremental", "--noUnusedLocals", "false", "--noUnusedParameters", "false"];
+  const { failed } = await execa("tsc", ["-p", "src", ...options], {
+    cwd: plainCopy,
+    preferLocal: true,
+    reject: false,
+  });
+  writeFileSync(path, code);
+  return !failed;
 }
 
 /** Stryker's own switch holds one mutant at a time. */
