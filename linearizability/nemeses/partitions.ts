@@ -2,6 +2,7 @@
 
 import { type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
+import { startAll } from "./processes.ts";
 
 /** Directions in which all traffic is blocked. */
 type Broken = readonly (readonly [from: Machine, to: Machine])[];
@@ -15,12 +16,16 @@ interface Plan {
   readonly ports?: readonly PeerPort[];
   /** Servers that clients cannot reach either. */
   readonly unreachable?: readonly Machine[];
+  /** Default: by chance. */
+  readonly style?: Style;
+  /** Runs as soon as the partition has begun. */
+  readonly first?: () => Promise<unknown>;
 }
 
 async function partition(context: NemesisContext, plan: Plan, holdMs: number): Promise<void> {
   const { network } = context.cluster;
   const { targets, detail, broken, ports = PEER_PORTS, unreachable = [] } = plan;
-  const style: Style = context.random.chance(0.6) ? "silent" : "reset";
+  const style: Style = plan.style ?? (context.random.chance(0.6) ? "silent" : "reset");
   const fault = style === "silent" ? { hold: true } : { refuse: true };
   const lift: (() => void)[] = [];
   await context.fault(ids(targets), `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`, {
@@ -34,7 +39,10 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
         lift.push(link.forth.disturb(fault), link.back.disturb(fault));
       if (style === "reset") resetRefused(context);
     },
-    during: () => context.hold(holdMs),
+    during: async () => {
+      await plan.first?.();
+      await context.hold(holdMs);
+    },
     heal: () => {
       for (const one of lift) one();
     },
@@ -87,6 +95,35 @@ const isolatedLeader: Nemesis = {
       { targets: [leader], detail: `the leader ${leader.id} isolated`, broken, unreachable },
       holdMs,
     );
+  },
+};
+
+const deposedLeader: Nemesis = {
+  name: "deposed-leader",
+  about: "the leader is silently cut off, and the others restart and replace it long before it can notice",
+  kind: "network",
+  changesLeader: true,
+  lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
+  strike: async (context, holdMs) => {
+    const { cluster, random, workloadContext } = context;
+    const leader = await context.leader();
+    const others = without(context, [leader]);
+    const first = async (): Promise<void> => {
+      const running = others.filter(({ healthy, heldDown }) => healthy && !heldDown);
+      for (const member of running) member.heldDown = true;
+      await Promise.all(running.map((member) => member.kill()));
+      startAll(running);
+      // The clients of both leaders act when the new one serves.
+      for (let waited = 0; waited < holdMs && !others.some((it) => cluster.role(it) === "leading"); waited += 20)
+        await context.hold(20);
+      for (let round = 0; round < 3; round++) {
+        workloadContext.stir(random, Number.POSITIVE_INFINITY);
+        await context.hold(holdMs / 8);
+      }
+    };
+    const detail = `the leader ${leader.id} isolated, the others restarted`;
+    const plan = { targets: cluster.servers, detail, broken: bothWays([leader], others), first };
+    await partition(context, { ...plan, style: "silent" }, holdMs / 2);
   },
 };
 
@@ -203,6 +240,7 @@ const electionPorts: Nemesis = {
 export const PARTITION_NEMESES: readonly Nemesis[] = [
   halves,
   isolatedLeader,
+  deposedLeader,
   isolatedOne,
   random,
   bridge,

@@ -12,9 +12,13 @@ import { WORKLOADS } from "../workloads/index.ts";
 /** A leader sends a snapshot where it would read its log, as it does if the missing txns are many. */
 export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
 
+/** Snapshots take many turns, as those of large trees do, so that they contain parts of later txns. */
+export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
+
 /** Lines of zoo.cfg that a schedule may have. */
 export const FEATURES: Readonly<Record<string, readonly string[]>> = {
   "frequent snapshots": ["snapCount=40"],
+  [FUZZY_SNAPSHOTS]: ["snapCount=60"],
   "short memory of commits": ["commitLogCount=3"],
   [PREFERS_SNAPSHOTS]: ["commitLogCount=1"],
   "observers learn from followers": ["observerMasterPort=2191"],
@@ -122,6 +126,7 @@ export function scheduleOf(seed: number): Schedule {
       "reset-one",
       "reconfig",
       "late-requests",
+      "deposed-leader",
       "full-disk",
     ),
     aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
@@ -167,7 +172,9 @@ export function scheduleOf(seed: number): Schedule {
     checksTraces: fc.constantFrom(false, false, false, false, true),
   });
   const drawn = draw(schedule, seed);
-  return { ...drawn, seed, strikes: drawn.strikes.toSorted((a, b) => a.atMs - b.atMs) };
+  // Whether a snapshot is read again, and by whom, depends on other features, so this one must be frequent.
+  const features = [...new Set([...(draw(fc.boolean(), seed ^ 1) ? [FUZZY_SNAPSHOTS] : []), ...drawn.features])];
+  return { ...drawn, seed, features, strikes: drawn.strikes.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
 /** One line for the ensemble and its load, and one for each strike. */

@@ -24,13 +24,15 @@ import { Disaster } from "./disaster.ts";
 import { leftoversOf } from "./leftovers.ts";
 import type { Failure } from "./monitor.ts";
 import { lackOfProgress, NOT_SURVIVED_YET, whoWaits } from "./progress.ts";
-import { FEATURES, PREFERS_SNAPSHOTS, type Schedule, type Strike } from "./schedule.ts";
+import { FEATURES, FUZZY_SNAPSHOTS, PREFERS_SNAPSHOTS, type Schedule, type Strike } from "./schedule.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
 /** Without followers, nobody would serve clients, or no log would have the whole history. */
 const NEED_FOLLOWERS = ["the leader serves no clients", "old files are purged"];
+/** Two or three nodes. */
+const SMALL_SLICE_BYTES = 250;
 const HEAL_MS = 200;
 const STIRRED_CLIENTS = 4;
 /** A run that takes longer than its faults by this time hangs. */
@@ -111,6 +113,7 @@ class Simulation {
         ...features.filter((name) => voters > 2 || !NEED_FOLLOWERS.includes(name)).flatMap((name) => FEATURES[name]!),
       ],
       prefersSnapshots: features.includes(PREFERS_SNAPSHOTS),
+      sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? SMALL_SLICE_BYTES : null,
       entered: (server, state) => {
         this.#states.add(state);
         this.#traps.get(state)?.shift()?.(server);

@@ -26,6 +26,8 @@ export interface SimulatedClusterOptions {
   /** Lines of zoo.cfg. */
   readonly settings: readonly string[];
   readonly prefersSnapshots: boolean;
+  /** Size of the slices of a snapshot; null: as in production. */
+  readonly sliceBytes: number | null;
   /** The longest one-way delay and the longest disk operation without faults. */
   readonly networkMs: number;
   readonly diskMs: number;
@@ -178,6 +180,7 @@ export class SimulatedCluster implements Testbed {
     this.#states.set(machine, states);
     this.monitor.started(server);
     if (this.#options.prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+    server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
     recorder.server({ server: machine.id, state: "started" });
     server.trace.watchers.add((chart, state, { done }) => {
       const before = states.get(chart) ?? "";

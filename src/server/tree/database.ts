@@ -50,6 +50,8 @@ export class Database {
    * a fuzzy snapshot; digests are not recorded then.
    */
   exact = true;
+  /** A snapshot lets txns pass after so many bytes. The simulator lowers this, so that its small trees change meanwhile. */
+  sliceBytes = 2 ** 20;
   readonly #quotas: Quotas;
   readonly #digest: TreeDigest | null;
   readonly #history = new DigestHistory();

@@ -27,7 +27,6 @@ import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 
 export { TreeLoader } from "./tree-loader.ts";
 
-const SLICE_BYTES = 1024 * 1024;
 const FIRST_ALLOCATION = 64 * 1024;
 /** Two lengths, the ACL's key and the stat. */
 const FIXED_NODE_BYTES = 4 + 4 + 8 + 60;
@@ -56,6 +55,7 @@ export class TreeSnapshotter implements TreeCursor {
   /** The database's lastProcessedZxid when the snapshot started: replay continues after it. */
   readonly zxid: Zxid;
   readonly #store: ZnodeStore;
+  readonly #sliceBytes: number;
   readonly #serial: number;
   /** Sessions and ACLs at the start of the snapshot; null once they have been returned. */
   #head: Buffer | null;
@@ -73,12 +73,13 @@ export class TreeSnapshotter implements TreeCursor {
   constructor(database: Database) {
     this.zxid = database.lastProcessedZxid;
     this.#store = database.store;
+    this.#sliceBytes = database.sliceBytes;
     this.#serial = ++database.store.snapshotsStarted;
     this.#head = writeHead(database);
     database.store.cursors.push(this);
   }
 
-  /** Returns the next bytes: about `budgetNodes` nodes or 1 MiB, whichever comes first; null after the end marker. */
+  /** Returns the next bytes: about `budgetNodes` nodes or `sliceBytes`, whichever comes first; null after the end marker. */
   next(budgetNodes: number): Buffer | null {
     assert(this.#state === "running" || this.#state === "ended", "A snapshot that was given up has no next bytes.");
     const head = this.#head;
@@ -87,7 +88,7 @@ export class TreeSnapshotter implements TreeCursor {
       return head;
     }
     if (this.#state === "ended") return null;
-    for (let nodes = 0; nodes < budgetNodes && this.#used < SLICE_BYTES && this.#next !== NO_NODE; nodes++) {
+    for (let nodes = 0; nodes < budgetNodes && this.#used < this.#sliceBytes && this.#next !== NO_NODE; nodes++) {
       this.#step();
     }
     if (this.#next === NO_NODE) {

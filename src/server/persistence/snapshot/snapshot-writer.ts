@@ -14,7 +14,6 @@ import type { StorageFailure } from "../storage-facts.ts";
 import { type SnapshotDigest, snapshotHeader, snapshotTrailer } from "./snapshot-format.ts";
 
 const SLICE_MS = 2;
-const SLICE_BYTES = 2 ** 20;
 /**
  * Small enough that a slice with slow nodes does not take much too long, large enough that the clock is not read for
  * every node.
@@ -74,7 +73,7 @@ export class SnapshotWriter {
   }
 
   #slice(bytes: Buffer[]): void {
-    const { environment } = this.#options;
+    const { environment, database } = this.#options;
     const until = environment.monotonicMs() + SLICE_MS;
     let size = 0;
     do {
@@ -84,7 +83,7 @@ export class SnapshotWriter {
       this.#sum = adler32(this.#sum, part, 0, part.length);
       bytes.push(part);
       size += part.length;
-    } while (!this.#source.ended && size < SLICE_BYTES && environment.monotonicMs() < until);
+    } while (!this.#source.ended && size < database.sliceBytes && environment.monotonicMs() < until);
     if (this.#source.ended) this.#last(bytes);
     else this.#write(bytes, this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => this.#slice([]));
   }
