@@ -247,3 +247,38 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   expect(s2.server?.database.digest).toEqual(s1.server?.database.digest);
   expect(world.complaints()).toEqual([]);
 });
+
+test.each([false, true])("a slow snapshot keeps no txn that is later truncated (digests: %s)", async (digests) => {
+  const config = `digest.enabled=${digests}\nsnapCount=4`;
+  const disk = { minDelayMs: 1, maxDelayMs: 1 };
+  const world = new World({ seed: 1, servers: 3, tickTimeMs: 50, syncLimit: 4, initLimit: 40, config, disk });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  const { database, member } = world.server(3).server!;
+  const zk = world.client({ servers: "s3:2181", timeoutMs: 1000 });
+  const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
+  await world.get(paths.reduce((all, path) => all.create(path, "old"), zk.transaction()).commit());
+  await world.run(100);
+  // The next snapshot takes a millisecond for each node.
+  database.sliceBytes = 1;
+  for (let count = 0; count < 5; count++) await world.get(zk.setData("/", ""));
+
+  const isolate = () => {
+    for (const other of ["s1", "s2"]) {
+      world.network.cut("s3", other);
+      world.network.cut(other, "s3");
+    }
+  };
+  isolate();
+  const written = paths.reduce((all, path) => all.setData(path, "uncommitted"), zk.transaction());
+  written.commit().catch(() => {});
+  await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000);
+  // It applies its whole log when it has found the new leader, but reaches that leader only after the snapshot.
+  world.network.heal();
+  expect(await world.until(() => member.peer.matches("following"), 10_000)).toBe(true);
+  isolate();
+  await world.run(1000);
+  world.network.heal();
+  expect(await world.until(() => world.serving().length === 3, 20_000)).toBe(true);
+  expect(paths.filter((path) => String(database.tree.data(database.tree.get(path)!)) !== "old")).toEqual([]);
+});

@@ -258,6 +258,7 @@ export class Peer {
   /** Logged txns are part of this server's history, just as after a restart that replays the log (ZOOKEEPER-2845). */
   protected applyUncommitted(): void {
     const { state } = this.world;
+    state.exact(false);
     for (const { zxid, entry } of this.uncommitted) if (zxid > state.lastProcessed) state.deliver(zxid, entry);
     this.uncommitted = [];
   }

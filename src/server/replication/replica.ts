@@ -27,7 +27,7 @@ export interface RoleState {
   keep(zxid: Zxid, entry: Buffer): Buffer;
   /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
   deliver(zxid: Zxid, entry: Buffer): void;
-  /** False from the start of a synchronization until its history is applied: the tree may contain later txns too. */
+  /** False until an epoch is established: the tree may contain later txns too, and those that are applied may be lost. */
   exact(exact: boolean): void;
   /** The tree as a stream for a learner. */
   slices(): SnapshotSlices;
@@ -130,7 +130,9 @@ export class Replica implements RoleState {
       this.#tellMismatch(txn);
     }
     this.#service.committed(txn, result);
-    if (this.#storage.snapshotDue) this.#storage.snapshot("count");
+    // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
+    if (!database.exact) this.#storage.abandonSnapshot();
+    else if (this.#storage.snapshotDue) this.#storage.snapshot("count");
   }
 
   /**
