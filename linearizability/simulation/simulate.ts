@@ -174,6 +174,7 @@ class Simulation {
         void disaster?.keepBackup(faultMs / 20, context.signal).catch(this.#crashed);
         await this.#strikeAll(context);
         await this.#requireProgress(context);
+        await this.#awaitInitLimit();
       },
     });
     for (const finding of findings) cluster.monitor.fail("Progress", `${finding} ${whoWaits(cluster)}`);
@@ -268,6 +269,15 @@ class Simulation {
     if (lack !== null && !(lasting in NOT_SURVIVED_YET)) cluster.monitor.fail("Progress", `${others}, ${lack}`);
     end.abort();
     await Promise.all(faults);
+  }
+
+  /** As in Apache, a leader that is not established waits for initLimit, even if its voters have restarted and are looking. */
+  async #awaitInitLimit(): Promise<void> {
+    const { tickTimeMs, syncLimitTicks } = this.#schedule;
+    const isWaiting = ({ process }: SimulatedMachine) =>
+      ["leading.discovery", "leading.synchronization"].some((state) => process.server?.member.peer.matches(state));
+    const untilMs = this.#time.nowMs() + 2 * syncLimitTicks * tickTimeMs;
+    while (this.#cluster.servers.some(isWaiting) && this.#time.nowMs() < untilMs) await this.#time.sleep(100);
   }
 
   /** All clients are gone. Those that could not close their sessions leave them to expire. */
