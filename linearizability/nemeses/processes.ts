@@ -114,6 +114,12 @@ const lateRequests: Nemesis = {
   kind: "process",
   strike: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
+    if (random.chance(0.5)) {
+      // The first move of a session may be treated differently from later ones.
+      for (const link of cluster.network.clientLinks) link.reset();
+      context.point(cluster.ids, "all clients lose their connections");
+      await context.hold(Math.min(holdMs / 2, 500));
+    }
     const member = await context.follower();
     if (!member.healthy) return;
     const links = cluster.network.clientLinks.filter(({ to }) => to === member.id);

@@ -32,6 +32,9 @@ const command = commandLine(
   .option("--threads <n>", "number of runs at the same time", integer(1), availableParallelism())
   .addHelpText("after", ["", "Our bugs:", ...OUR_BUGS.map(({ name }) => `  ${name}`)].join("\n"));
 
+const simulator = (build: string, options: readonly string[]) =>
+  execa(process.execPath, [join(build, "linearizability/simulation/main.js"), ...options], { reject: false });
+
 await runTool(command, async (names, { file, seconds, threads }) => {
   const bugs = file === undefined ? OUR_BUGS : readJsonFile(Bugs, file);
   const chosen = bugs.filter(({ name }) => names.length === 0 || names.some((text) => name.includes(text)));
@@ -42,16 +45,16 @@ await runTool(command, async (names, { file, seconds, threads }) => {
     const build = mkdtempSync(inCheckout("build/planted-"));
     copyBuildWith(bug, build, ["spec", "src", "model-tests", "linearizability"]);
     const options = ["--seconds", `${seconds}`, "--threads", `${threads}`, "--no-explain"];
-    const main = join(build, "linearizability/simulation/main.js");
-    const { stdout, stderr, durationMs } = await execa(process.execPath, [main, ...options], { reject: false });
+    const { stdout, stderr, durationMs } = await simulator(build, options);
     rmSync(build, { recursive: true });
     const [, seed, property] = /^seed (\d+): VIOLATION of (.*)$/m.exec(stdout) ?? [];
     const runs = /^([\d,]+) runs.* failed$/m.exec(stdout)?.[1];
     const effort = runs === undefined ? stderr : `${Math.round(durationMs / 1000)} s, ${runs} runs`;
-    if (seed === undefined) missed++;
-    console.log(
-      `${seed === undefined ? "MISSED" : "found "}  ${bug.name}: ${effort}${seed ? `; ${property}, seed ${seed}` : ""}`,
-    );
+    const isOtherBug =
+      seed !== undefined && (await simulator(inCheckout("build"), ["--seed", seed, "--no-explain"])).failed;
+    const verdict = seed === undefined ? "MISSED" : isOtherBug ? "FAILS WITHOUT IT" : "found ";
+    if (seed === undefined || isOtherBug) missed++;
+    console.log(`${verdict}  ${bug.name}: ${effort}${seed ? `; ${property}, seed ${seed}` : ""}`);
   }
   console.log(`${chosen.length - missed} found, ${missed} missed`);
   return missed === 0 ? 0 : 1;
