@@ -7,17 +7,16 @@ import { CommitGhost } from "../../model-tests/models/servers/commit-ghost.ts";
 import { byName } from "../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
-import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Report } from "../../src/common/io/environment.ts";
 import { isServed } from "../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { Line } from "../history/format.ts";
+import { SyncWatch } from "./sync-watch.ts";
 
 const HAS_QUORUM = byName(SERVICE_INVARIANTS, "CommitHasQuorum")[0]!;
 const IS_KEPT = byName(SERVICE_INVARIANTS, "CommittedIsKept")[0]!;
 const IS_COMMITTED = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
-const SYNC_SEES = byName(SYNC_INVARIANTS, "SyncSeesAcknowledgedWrites")[0]!;
 const LETS_GO = byName(SERVICE_INVARIANTS, "LeaderlessServerLetsGo")[0]!;
 
 export interface Failure {
@@ -31,8 +30,7 @@ export class Monitor {
   readonly ghost: CommitGhost;
   /** By process: the time on its own clock at which it last stopped serving. */
   readonly #lostLeaderMs = new WeakMap<Server, number>();
-  /** By id of a sync. */
-  readonly #committedBeforeSync = new Map<number, number>();
+  readonly #syncs: SyncWatch;
   #isStopped = false;
 
   constructor(voters: readonly number[]) {
@@ -42,6 +40,7 @@ export class Monitor {
       const facts = `${formatZxid(txn.zxid as Zxid)} needs a majority of ${voters}, and is logged by ${txn.loggedBy?.join(", ")}`;
       this.#violated(HAS_QUORUM, facts);
     });
+    this.#syncs = new SyncWatch(this.ghost);
   }
 
   /** To be called for each new process. */
@@ -56,8 +55,10 @@ export class Monitor {
 
   stepped(server: Server): void {
     if (!this.#isStopped) this.ghost.stepped(server);
+    const mode = server.view.mode();
+    this.#syncs.stepped(server, mode !== null && mode !== "read-only");
     // A server can find a leader and lose it within one turn.
-    if (this.#lostLeaderMs.has(server) && server.view.mode() !== null) this.#lostLeaderMs.delete(server);
+    if (mode !== null) this.#lostLeaderMs.delete(server);
   }
 
   /** `nowMs`: the server's monotonic clock. */
@@ -75,11 +76,11 @@ export class Monitor {
   /** Most txns that are shown too early are committed a moment later, so the history alone would not tell. */
   recorded(line: Line): void {
     const { committedZxid } = this.ghost;
-    if (line.kind === "invoke" && line.op === "sync")
-      this.#committedBeforeSync.set(line.id, this.ghost.log.at(-1)?.zxid ?? 0);
     // A standalone server has no epochs, and is not watched.
-    if (committedZxid === 0 || !("zxid" in line && "proc" in line)) return;
-    if (line.kind === "ok") this.#answered(line);
+    if (committedZxid === 0) return;
+    const ofSync = this.#syncs.recorded(line);
+    if (ofSync !== null) this.failures.push(ofSync);
+    if (!("zxid" in line && "proc" in line)) return;
     if (IS_COMMITTED.holds({ committedZxid, clients: [{ seenZxid: line.zxid, wentBack: false }] })) return;
     const [seen, committed] = [line.zxid, committedZxid].map((zxid) => formatZxid(zxid as Zxid));
     this.#violated(
@@ -105,14 +106,6 @@ export class Monitor {
 
   fail(name: string, detail: string): void {
     this.failures.push({ name, detail });
-  }
-
-  /** Each committed txn could have been acknowledged, although in a light load few are before a deposed leader notices. */
-  #answered({ id, zxid, server, proc }: Extract<Line, { kind: "ok" }>): void {
-    const acknowledgedBefore = this.#committedBeforeSync.get(id) ?? 0;
-    if (SYNC_SEES.holds({ answered: [{ acknowledgedBefore, known: zxid }] })) return;
-    const [known, committed] = [zxid, acknowledgedBefore].map((it) => formatZxid(it as Zxid));
-    this.#violated(SYNC_SEES, `server ${server} answers p${proc} at ${known}, and ${committed} was committed before`);
   }
 
   #violated({ name, sentence }: { readonly name: string; readonly sentence: string }, facts: string): void {

@@ -31,6 +31,8 @@ export const readOnly: Workload = {
         const close = () => void client.zk.close();
         context.signal.addEventListener("abort", close, { once: true });
         await context.paced(PER_SECOND, random, client, async () => {
+          // No write of its own holds this client back at a leader that is replaced.
+          if (random.chance(0.5)) await attempt(() => client.zk.sync(PATH));
           await client.zk.getData(PATH);
           if (client.zk.state === "readOnly") await attempt(() => client.zk.setData(PATH, "never"));
         });
