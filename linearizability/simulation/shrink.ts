@@ -8,14 +8,18 @@ import { type Outcome, simulate } from "./simulate.ts";
  * schedule gets several seeds before it counts as passing.
  */
 const TRIES = 3;
+/** A few strikes alone make a short run, which can be tried more often. */
+const TRIES_OF_THE_LAST = 12;
+/** The first strike of a shortened schedule comes after this time, when there are sessions and znodes. */
+const WARM_UP_MS = 300;
 
 /** Returns the smallest failing schedule that it has found within the time. */
 export async function shrink(schedule: Schedule, outcome: Outcome, withinMs: number): Promise<Schedule> {
   const untilMs = performance.now() + withinMs;
   const { name } = outcome.failures[0]!;
   let smallest = schedule;
-  const passes = async (parts: Partial<Schedule>): Promise<boolean> => {
-    for (let tried = 0; tried < TRIES && performance.now() < untilMs; tried++) {
+  const passes = async (parts: Partial<Schedule>, tries = TRIES): Promise<boolean> => {
+    for (let tried = 0; tried < tries && performance.now() < untilMs; tried++) {
       const changed = { ...smallest, ...parts, seed: smallest.seed + tried };
       const strikes = changed.strikes.filter(({ atMs }) => atMs < changed.faultMs).sort((a, b) => a.atMs - b.atMs);
       const { failures } = await simulate({ ...changed, strikes });
@@ -35,7 +39,20 @@ export async function shrink(schedule: Schedule, outcome: Outcome, withinMs: num
     await fc.check(property, { examples: [[present]], numRuns: 1 });
   };
 
-  await passes({ strikes: schedule.strikes.filter((strike) => outcome.struck.includes(strike)) });
+  // These two steps change nothing that happens before the cause, so they keep even the rarest race.
+  await passes({ strikes: schedule.strikes.filter((it) => it.when === undefined || outcome.struck.includes(it)) }, 1);
+  for (let passingMs = 0; smallest.strikes.filter(({ atMs }) => atMs >= passingMs).length > 1; ) {
+    const faultMs = Math.ceil((passingMs + smallest.faultMs) / 2);
+    if (faultMs === smallest.faultMs) break;
+    if (await passes({ faultMs }, 1)) passingMs = faultMs;
+  }
+  // Now the cause is among the last strikes.
+  for (let count = 6; count < smallest.strikes.length; count *= 2) {
+    const last = smallest.strikes.slice(-count);
+    const earlierMs = Math.max(0, last[0]!.atMs - WARM_UP_MS);
+    const strikes = last.map((strike) => ({ ...strike, atMs: strike.atMs - earlierMs }));
+    await passes({ strikes, faultMs: smallest.faultMs - earlierMs }, TRIES_OF_THE_LAST);
+  }
   for (let before = ""; before !== JSON.stringify(smallest) && performance.now() < untilMs; ) {
     before = JSON.stringify(smallest);
     await reduce("lasting", fc.constantFrom(null, smallest.lasting));
