@@ -90,3 +90,12 @@ test.each(TASKS)("$name", ({ begin, last, fact }) => {
     );
   }
 });
+
+test("a snapshot that is postponed leaves no file, and is due again with the next txn", () => {
+  const server = serverWithHistory();
+  const before = server.names("snap");
+  server.storage.snapshot("count");
+  server.storage.postponeSnapshot();
+  server.logDurably(LAST + 1, LAST + 1);
+  expect([server.names("snap"), server.storage.snapshotDue]).toEqual([before, true]);
+});

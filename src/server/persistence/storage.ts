@@ -226,12 +226,11 @@ export class Storage {
     this.#startSnapshot("count", config.digestEnabled, (failure) => this.#snapshotFailed(failure));
   }
 
-  /** Gives up the running snapshot. Calls back when it has been removed, at once if there is none. */
-  abandonSnapshot(gone: () => void = () => {}): void {
-    const snapshot = this.#snapshot;
-    this.#snapshot = null;
-    if (snapshot === null) gone();
-    else snapshot.abandon(gone);
+  /** Gives up the running snapshot, if there is one. Another is due with the next txn. */
+  postponeSnapshot(): void {
+    if (this.#snapshot === null) return;
+    this.#abandonSnapshot(() => {});
+    this.#dueTxns = 0;
   }
 
   /**
@@ -340,7 +339,15 @@ export class Storage {
     if (this.#purge !== null) this.#purgeWaits = true;
     this.#purge?.cancel();
     for (const reader of [...this.#readers]) reader.fail();
-    this.abandonSnapshot(() => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled)));
+    this.#abandonSnapshot(() => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled)));
+  }
+
+  /** Calls back when the running snapshot has been removed, at once if there is none. */
+  #abandonSnapshot(gone: () => void): void {
+    const snapshot = this.#snapshot;
+    this.#snapshot = null;
+    if (snapshot === null) gone();
+    else snapshot.abandon(gone);
   }
 
   #replaceHistory(): void {
@@ -359,7 +366,7 @@ export class Storage {
     });
     // Without a digest: the leader's tree changed while it was sent, and the last zxid that it may contain is unknown
     // here.
-    this.abandonSnapshot(() => this.#startSnapshot("sync", false, (failure) => this.#fail(failure)));
+    this.#abandonSnapshot(() => this.#startSnapshot("sync", false, (failure) => this.#fail(failure)));
   }
 
   #startSnapshot(reason: SnapshotReason, digestEnabled: boolean, failed: (failure: StorageFailure) => void): void {
@@ -377,7 +384,7 @@ export class Storage {
         this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
       },
       failed,
-      overtaken: () => this.abandonSnapshot(),
+      overtaken: () => this.#abandonSnapshot(() => {}),
     });
     this.#snapshot = snapshot;
     snapshot.start();
@@ -388,7 +395,7 @@ export class Storage {
     const message = `No snapshot was taken: ${failure.message}. The log is kept and continues to grow.`;
     this.#options.report({ level: "error", message, data: { ...failure } });
     if (this.#options.counters !== undefined) this.#options.counters.snapshotsFailed++;
-    this.abandonSnapshot();
+    this.#abandonSnapshot(() => {});
   }
 
   #fail(failure: StorageFailure): void {

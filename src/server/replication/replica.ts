@@ -131,7 +131,7 @@ export class Replica implements RoleState {
     }
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
-    if (!database.exact) this.#storage.abandonSnapshot();
+    if (!database.exact) this.#storage.postponeSnapshot();
     else if (this.#storage.snapshotDue) this.#storage.snapshot("count");
   }
 

@@ -108,6 +108,8 @@ export class LearnerRole implements Upstream {
 
   logHistory(): void {
     const { log, state } = this.world;
+    // A truncation has loaded the tree again, which ends with an exact one.
+    state.exact(false);
     this.history?.logCommitted();
     // Nothing is written, so the log never reports `appended`.
     if (!log.logsTxns) this.history?.appended(state.lastProcessed);
