@@ -15,6 +15,8 @@ import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
 const PROGRESS_MS = 15_000;
+/** More unreached states than these only show that a campaign was short. */
+const FEW_STATES = 10;
 const MOST_SEED = 2 ** 31 - 1;
 const OF_A_CAMPAIGN = ["seconds", "seeds", "from", "keepGoing", "unreached"];
 
@@ -56,7 +58,11 @@ async function main(options: Options): Promise<number> {
   const { operations, faults, leaderChanges } = outcome.counts;
   if (seed !== undefined || file !== undefined)
     console.log(`${operations} operations, ${faults} faults, ${leaderChanges} leader changes: ${verdictOf(outcome)}`);
-  if (outcome.failures.length === 0) return 0;
+  if (outcome.failures.length === 0) {
+    if (seed !== undefined || file !== undefined) return 0;
+    console.log("The run passes when it is repeated, so something is not decided by its seed. That is a bug too.");
+    return 1;
+  }
   if (!verbose && options.explain) await explain(schedule, outcome, options);
   return 1;
 }
@@ -102,10 +108,11 @@ function speedOf({ counts: { steps, faults, leaderChanges, simulatedMs } }: Camp
 
 function reachOf({ unreachedStates, unreachedPairs }: Campaign, withPairs: boolean): string {
   const pairs = (STATES.length - unreachedStates.length) * AIMABLE.length;
+  const isListed = withPairs || unreachedStates.length <= FEW_STATES;
   const missed = unreachedPairs.flatMap(([, nemeses]) => nemeses).length;
   return [
-    `No server has entered ${unreachedStates.length} of ${STATES.length} states:`,
-    ...unreachedStates.map((state) => `  ${state}`),
+    `No server has entered ${unreachedStates.length} of ${STATES.length} states${isListed ? ":" : "."}`,
+    ...(isListed ? unreachedStates.map((state) => `  ${state}`) : []),
     `In the other states, ${missed} of ${pairs} pairs with a fault were never reached${withPairs ? ":" : " (--unreached lists them)."}`,
     ...(withPairs ? unreachedPairs.map(([state, nemeses]) => `  ${state} × ${nemeses.join(", ")}`) : []),
   ].join("\n");

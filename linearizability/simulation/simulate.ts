@@ -5,6 +5,7 @@ import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts"
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
+import { fingerprint } from "../../src/testing/support/storage-harness.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import { logOf } from "../checker/self-test/txns.ts";
 import { causesFirst } from "../checker/violation.ts";
@@ -299,7 +300,8 @@ class Simulation {
   /** Damage to a file may show only at the next start. */
   async #restartAll(): Promise<void> {
     const cluster = this.#cluster;
-    const { lastProcessedZxid, digest } = cluster.servers[0]!.process.server!.database;
+    const { database: first } = cluster.servers[0]!.process.server!;
+    const [lastProcessedZxid, before] = [first.lastProcessedZxid, fingerprint(first)];
     this.#tell("all servers lose power, and must come back with their tree");
     for (const server of cluster.servers) server.cutPower();
     for (const server of cluster.servers) server.start();
@@ -308,8 +310,9 @@ class Simulation {
       .catch(() => cluster.monitor.fail("Progress", `After a restart: ${whoWaits(cluster)}`));
     for (const { id, process } of cluster.servers) {
       const { database } = process.server ?? {};
-      const isSame =
-        database?.lastProcessedZxid !== lastProcessedZxid || digest === null || database.agreesWith(digest);
+      const zxid = database?.lastProcessedZxid ?? 0;
+      // The leader may have deleted a container meanwhile.
+      const isSame = zxid > lastProcessedZxid || (zxid === lastProcessedZxid && fingerprint(database!) === before);
       if (!isSame)
         cluster.monitor.fail("I9 snapshots restore the tree", `Server ${id} has another tree after a restart.`);
     }

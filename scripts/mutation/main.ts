@@ -112,7 +112,8 @@ async function cull(progress: Progress, check: string, run: Run, runner: Generat
     pool.length > 0 && !(await run(pool, SLOWER * sound.ms + LONGER_MS)).passed;
   const kills = async (id: string): Promise<boolean> => {
     if (id in killers) return true;
-    if (!(await fails([id]))) return false;
+    // A test with real timers can fail by chance.
+    if (!(await fails([id])) || (check.startsWith("tests ") && !(await fails([id])))) return false;
     // An earlier mutant may have damaged the state of a warm process.
     if (!check.startsWith("tests ") && !isEarly(id) && !(await run([], slowestMs)).passed) {
       runner.keep(0);
