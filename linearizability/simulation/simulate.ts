@@ -34,6 +34,7 @@ import { VirtualTime } from "./virtual-time.ts";
 const NEED_FOLLOWERS = ["the leader serves no clients", "old files are purged"];
 /** Two or three nodes. */
 const SMALL_SLICE_BYTES = 250;
+const LARGEST_TREE_BYTES = 2 ** 18;
 const HEAL_MS = 200;
 const STIRRED_CLIENTS = 4;
 /** A run that takes longer than its faults by this time hangs. */
@@ -80,6 +81,12 @@ function nemesesOf({ strikes, lasting, voters, observers, workloads }: Schedule)
   });
 }
 
+/** Each slice is a write. As in a real ensemble, initLimit must be long enough for a learner to store the tree. */
+function smallSliceBytes({ diskMs, tickTimeMs, syncLimitTicks }: Schedule): number {
+  const writes = (2 * syncLimitTicks * tickTimeMs) / diskMs;
+  return Math.max(SMALL_SLICE_BYTES, Math.ceil(LARGEST_TREE_BYTES / writes));
+}
+
 class Simulation {
   readonly #schedule: Schedule;
   readonly #options: SimulateOptions;
@@ -114,7 +121,7 @@ class Simulation {
         ...features.filter((name) => voters > 2 || !NEED_FOLLOWERS.includes(name)).flatMap((name) => FEATURES[name]!),
       ],
       prefersSnapshots: features.includes(PREFERS_SNAPSHOTS),
-      sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? SMALL_SLICE_BYTES : null,
+      sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? smallSliceBytes(schedule) : null,
       entered: (server, state) => {
         this.#states.add(state);
         this.#traps.get(state)?.shift()?.(server);
