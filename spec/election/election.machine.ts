@@ -61,6 +61,16 @@ function ownVote(context: ElectionContext, round: number, zxid: Zxid, currentEpo
 const isNotification = (event: ElectionEvent, ...states: PeerState[]): event is Notification =>
   event.type === "NOTIFICATION" && states.includes(event.state);
 
+/**
+ * A leader with another configuration is joined when a quorum of that one confirms it. If our own voters have not
+ * sufficed for that, this is the next of its voters to ask.
+ */
+function unheardVoter(context: ElectionContext, { state, quorum }: Notification): ServerId | undefined {
+  if (state !== "LEADING" || context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return undefined;
+  const isUnheard = (id: ServerId) => context.outOfElection[id] === undefined && !context.unreachable.includes(id);
+  return quorum?.voters.find((id) => id !== context.self && !isVoter(context.quorum, id) && isUnheard(id));
+}
+
 /** Tells the sender of a notification our vote, and whether our election is finished. */
 const answer = (settled: boolean) =>
   ({
@@ -95,12 +105,15 @@ export const electionMachine = setup({
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
     /**
      * The sender's configuration differs from ours, and it follows a server that has not confirmed to us that it leads.
+     * Or it leads, and one of its voters has not confirmed that.
      */
     namesUnheardLeader: ({ context, event }) =>
-      isNotification(event, "FOLLOWING") &&
+      isNotification(event, "FOLLOWING", "LEADING") &&
       event.quorum !== undefined &&
       event.vote.leader !== context.self &&
-      context.outOfElection[event.vote.leader] === undefined,
+      (event.state === "LEADING"
+        ? unheardVoter(context, event) !== undefined
+        : context.outOfElection[event.vote.leader] === undefined),
     /** A notification from a server that is a voter only in a different configuration. */
     fromOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && event.quorum !== undefined && !counts({ context, event }),
@@ -220,7 +233,7 @@ export const electionMachine = setup({
                 type: "effect",
                 params: ({ context, event }) => ({
                   type: "notification.answer",
-                  to: event.vote.leader,
+                  to: unheardVoter(context, event) ?? event.vote.leader,
                   vote: context.proposal,
                   settled: false,
                 }),

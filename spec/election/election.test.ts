@@ -351,3 +351,19 @@ test("a voter's vote for an unknown server is adopted, but not its vote for us w
   observer.hear(2, vote(9, 99));
   expect(observer.asked().map(({ type }) => type)).not.toContain("election.decided");
 });
+
+test("a server whose voters are out of date asks those of the leader, and joins it", () => {
+  const four = election({ self: 4, voters: [2, 5] });
+  const told = (from: number, state: PeerState) =>
+    four.chart.send({
+      ...{ type: "NOTIFICATION", from: from as ServerId, vote: vote(2), state },
+      quorum: { voters: [1, 2, 3] as ServerId[] },
+    });
+  four.look();
+  four.fire();
+  four.asked();
+  told(2, "LEADING");
+  expect(four.asked()).toMatchObject([{ type: "notification.answer", to: 1 }]);
+  told(1, "FOLLOWING");
+  expect(four.asked()).toEqual([{ type: "election.decided", vote: vote(2) }]);
+});
