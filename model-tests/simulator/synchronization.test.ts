@@ -282,3 +282,24 @@ test.each([false, true])("a slow snapshot keeps no txn that is later truncated (
   expect(await world.until(() => world.serving().length === 3, 20_000)).toBe(true);
   expect(paths.filter((path) => String(database.tree.data(database.tree.get(path)!)) !== "old")).toEqual([]);
 });
+
+test("after a truncation, no snapshot begins before the epoch is established", async () => {
+  const disk = { minDelayMs: 1, maxDelayMs: 1 };
+  const world = new World({ seed: 1, servers: 3, tickTimeMs: 50, syncLimit: 4, config: "snapCount=8", disk });
+  world.start();
+  await serving(world, world.servers);
+  const { member } = world.server(3).server!;
+  const early = world.client({ servers: "s3:2181", timeoutMs: 1000 });
+  await world.get(early.create("/a"));
+  for (const other of ["s1", "s2"]) {
+    world.network.cut("s3", other);
+    world.network.cut(other, "s3");
+  }
+  early.create("/truncated").catch(() => {});
+  await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000);
+  const zk = world.client({ servers: "s2:2181", timeoutMs: 1000 });
+  for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", ""));
+  world.network.heal();
+  expect(await world.until(() => member.peer.matches("following.synchronization.awaitingUpToDate"), 10_000)).toBe(true);
+  expect(world.server(3).server!.database.exact).toBe(false);
+});

@@ -2,10 +2,12 @@
  * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache ZooKeeper, or a backup. A
  * running server may append to its newest log at the same time; the last complete record then counts as the end.
  */
-import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { Report } from "../../common/io/environment.ts";
-import { timeOfEntry } from "../../common/protocol/txn.ts";
+import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { decodeTxn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import {
   type LogFile,
@@ -15,14 +17,15 @@ import {
   type StoredFile,
   snapshotsOf,
 } from "../../server/persistence/file-names.ts";
-import { LogReplay } from "../../server/persistence/log/log-replay.ts";
+import { follows } from "../../server/persistence/log/log-format.ts";
+import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
 import { type LogEnd, LogWalk } from "../../server/persistence/log/log-walk.ts";
 import {
   inspectSnapshot,
   loadSnapshot,
   type SnapshotVerdict,
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
-import { newestChange } from "../../server/tree/data-tree.ts";
+import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
@@ -168,16 +171,17 @@ export class DataDirectory {
     }
     let last = NO_ZXID;
     let lastMs = 0;
-    let later = false;
+    let next = NO_ZXID;
     await this.walk(logs.slice(from), ({ zxid, entry }) => {
       const ms = timeOfEntry(entry);
-      later = ms > timeMs;
-      if (!later) [last, lastMs] = [zxid, ms];
-      return !later;
+      if (ms > timeMs) next = zxid;
+      else [last, lastMs] = [zxid, ms];
+      return next === NO_ZXID;
     });
-    if (later) return last;
+    if (next !== NO_ZXID && !isGap(await this.snapshots(), last, next)) return last;
     throw new Refusal(
-      `The logs end at ${new Date(lastMs).toISOString()}, before ${moment}: later writes, if there were any, are missing. ` +
+      `The logs ${next === NO_ZXID ? "end" : "have a gap that begins"} at ${new Date(lastMs).toISOString()}, before ${moment}: ` +
+        "later writes, if there were any, are missing. " +
         `To use the existing data, omit the moment or give the last txn: ${formatZxid(last)}.`,
     );
   }
@@ -206,20 +210,29 @@ export class DataDirectory {
     const snapshots = await this.snapshots();
     const earlier = snapshots.filter((file) => file.zxid <= limit);
     for (const file of earlier) {
+      const ignore = (reason: string) =>
+        remarks.push({ level: "warn", message: `${file.name} is ignored: ${reason}.` });
       const database = new Database({ extendedTypes: true });
       const verdict = await this.#load(file, database);
       const reason = verdict.type === "whole" ? beyond(verdict, database, limit) : verdict.reason;
       if (verdict.type !== "whole" || reason !== null) {
-        remarks.push({ level: "warn", message: `${file.name} is ignored: ${reason}.` });
+        ignore(reason!);
         continue;
       }
       database.lastProcessedZxid = file.zxid;
       const unusable = earlier.map((one) => one.zxid).filter((one) => one > file.zxid);
-      await this.#replay(database, verdict, limit, unusable, (report) => remarks.push(report));
+      const ofReplay: Report[] = [];
+      await this.#replay(database, verdict, limit, unusable, (report) => ofReplay.push(report));
       if (zxid !== null && database.lastProcessedZxid < zxid) {
         const before = formatZxid(database.lastProcessedZxid);
         throw new Refusal(`There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`);
       }
+      const shown = verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
+      if (shown !== null) {
+        ignore(`it shows txn ${formatZxid(shown)}`);
+        continue;
+      }
+      remarks.push(...ofReplay, ...(await this.#doubtsAbout(limit)));
       return { database, zxid: database.lastProcessedZxid, snapshot: file.name, remarks };
     }
     const oldest = snapshots.at(-1);
@@ -238,6 +251,58 @@ export class DataDirectory {
   async problemOf(file: SnapshotFile): Promise<string | null> {
     const verdict = await this.#load(file, new Database({ extendedTypes: true }));
     return verdict.type === "whole" ? null : verdict.reason;
+  }
+
+  /** Passes the logged txns after `zxid` to `visit`, up to a gap or until it returns false. @returns the last one passed */
+  async #walkAfter(zxid: Zxid, visit: (logged: LoggedEntry) => boolean): Promise<Zxid> {
+    const snapshots = await this.snapshots();
+    let last = zxid;
+    await this.walk(logsFrom(await this.logs(), zxid), (logged) => {
+      if (logged.zxid <= zxid) return true;
+      if (isGap(snapshots, last, logged.zxid)) return false;
+      last = logged.zxid;
+      return visit(logged);
+    });
+    return last;
+  }
+
+  /**
+   * A txn after `limit` whose effect the tree already has. A delete and a setACL leave no zxid in a node that the
+   * snapshot writes afterwards, so only the log tells of them.
+   */
+  async #laterTxnIn(tree: DataTree, limit: Zxid): Promise<Zxid | null> {
+    const created = new Set<string | null>();
+    const isShown = (body: TxnBody): boolean => {
+      if (body.type === OpCode.multi) return body.txns.some(isShown);
+      if ("parentCVersion" in body) created.add(body.path);
+      const deletes = body.type === OpCode.delete || body.type === OpCode.deleteContainer;
+      const paths = "paths" in body ? body.paths : deletes || body.type === OpCode.setACL ? [body.path] : null;
+      return (paths ?? []).some((path) => {
+        if (path === null || created.has(path)) return false;
+        const node = tree.get(path);
+        return node === undefined || (body.type === OpCode.setACL && tree.aversion(node) >= body.version);
+      });
+    };
+    let shown = false;
+    const last = await this.#walkAfter(limit, ({ entry }) => {
+      try {
+        shown = isShown(decodeTxn(entry).body);
+      } catch (error) {
+        // An unreadable txn is a reason to restore an earlier tree.
+        if (!(error instanceof JuteError)) throw error;
+      }
+      return !shown;
+    });
+    return shown ? last : null;
+  }
+
+  /** A leader that sends a snapshot does not truncate the log, which may end with txns that the leader never had. */
+  async #doubtsAbout(zxid: Zxid): Promise<Report[]> {
+    const last = await this.#walkAfter(zxid, (logged) => epochOf(logged.zxid) === epochOf(zxid));
+    const received = (await this.snapshots()).findLast((file) => file.zxid > last);
+    if (epochOf(last) > epochOf(zxid) || received === undefined || epochOf(received.zxid) === epochOf(zxid)) return [];
+    const message = `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader follows. The last txns up to there may never have been committed. Another server's log may tell.`;
+    return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 
   async #load(file: SnapshotFile, database: Database): Promise<Exclude<SnapshotVerdict, { type: "failed" }>> {
@@ -291,4 +356,10 @@ export class DataDirectory {
 function beyond({ digest }: { digest: { zxid: Zxid } | null }, database: Database, limit: Zxid): string | null {
   const upTo = digest?.zxid ?? newestChange(database.tree);
   return upTo > limit ? `it shows txns up to ${formatZxid(upTo)}` : null;
+}
+
+/** Whether txns are missing between two records that follow each other in the logs. */
+function isGap(snapshots: readonly SnapshotFile[], last: Zxid, next: Zxid): boolean {
+  const zxids = snapshots.map((file) => file.zxid);
+  return !follows(last, next) || leapsOver(zxids, last, next);
 }
