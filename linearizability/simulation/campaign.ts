@@ -21,7 +21,7 @@ export interface CampaignOptions {
 
 export class Campaign {
   runs = 0;
-  readonly counts = { steps: 0, operations: 0, faults: 0, leaderChanges: 0, simulatedMs: 0 };
+  readonly counts = { steps: 0, operations: 0, faults: 0, givenUp: 0, leaderChanges: 0, simulatedMs: 0 };
   /** By "state × nemesis": in how many runs a fault has hit a server in this state, and how many have waited for that. */
   readonly #hit = new Map<string, number>();
   readonly #awaited = new Map<string, number>();

@@ -95,8 +95,8 @@ function verdictOf({ failures: [first] }: Outcome): string {
 
 const grouped = (count: number): string => Math.round(count).toLocaleString("en");
 
-function totalsOf({ runs, counts: { operations, faults, leaderChanges } }: Campaign): string {
-  return `${grouped(runs)} runs, ${grouped(operations)} operations, ${grouped(faults)} faults, ${grouped(leaderChanges)} leader changes`;
+function totalsOf({ runs, counts: { operations, faults, givenUp, leaderChanges } }: Campaign): string {
+  return `${grouped(runs)} runs, ${grouped(operations)} operations, ${grouped(faults)} faults (${grouped(givenUp)} given up), ${grouped(leaderChanges)} leader changes`;
 }
 
 function speedOf({ counts: { steps, faults, leaderChanges, simulatedMs } }: Campaign): string {

@@ -61,7 +61,10 @@ export interface Outcome {
   readonly pairs: readonly string[];
   /** The states that servers have entered. */
   readonly states: readonly string[];
-  readonly counts: Readonly<Record<"steps" | "operations" | "faults" | "leaderChanges" | "simulatedMs", number>>;
+  /** `givenUp`: strikes whose nemesis could not do what it meant to. */
+  readonly counts: Readonly<
+    Record<"steps" | "operations" | "faults" | "givenUp" | "leaderChanges" | "simulatedMs", number>
+  >;
 }
 
 export function simulate(schedule: Schedule, options: SimulateOptions = {}): Promise<Outcome> {
@@ -101,6 +104,7 @@ class Simulation {
   readonly #struck: Strike[] = [];
   readonly #pairs = new Set<string>();
   readonly #states = new Set<string>();
+  #givenUp = 0;
 
   constructor(schedule: Schedule, options: SimulateOptions) {
     const { voters, observers, tickTimeMs, syncLimitTicks, features } = schedule;
@@ -153,6 +157,7 @@ class Simulation {
         steps: time.steps,
         operations: counts.invoked,
         faults: counts.faults,
+        givenUp: this.#givenUp,
         leaderChanges: tally.leaderChanges,
         simulatedMs: time.nowMs(),
       },
@@ -249,6 +254,7 @@ class Simulation {
     await nemesis.strike(context, strike.holdMs).catch((error: Error) => {
       // A nemesis may give up, for example if no leader appears. A failed assertion is something else.
       if (error.name !== "Error" && !(error instanceof ZooKeeperError)) this.#crashed(error);
+      this.#givenUp++;
       this.#tell(`${nemesis.name} did not come about: ${error.message}`);
     });
     leave();
