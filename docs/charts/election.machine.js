@@ -65,9 +65,9 @@ export default createMachine({
             ]
           },
           {
-            "guard": "namesUnheardLeader",
+            "guard": "lacksWitnesses",
             "actions": [
-              "notification.answer"
+              "notification.broadcast"
             ]
           },
           {

@@ -41,8 +41,8 @@ const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
 export const MAX_ROUND = 2 ** 48;
 
 export type ElectionEffect =
-  /** Sends to every other voter (the server's own vote is in `ballots` from the start). */
-  | { readonly type: "notification.broadcast"; readonly vote: Vote }
+  /** Sends to `to`, by default to every other voter (the server's own vote is in `ballots` from the start). */
+  | { readonly type: "notification.broadcast"; readonly vote: Vote; readonly to?: readonly ServerId[] }
   | { readonly type: "notification.answer"; readonly to: ServerId; readonly vote: Vote; readonly settled: boolean }
   /** Opens channels to voters that have none. */
   | { readonly type: "channels.connect" }
@@ -62,13 +62,16 @@ const isNotification = (event: ElectionEvent, ...states: PeerState[]): event is 
   event.type === "NOTIFICATION" && states.includes(event.state);
 
 /**
- * A leader with another configuration is joined when a quorum of that one confirms it. If our own voters have not
- * sufficed for that, this is the next of its voters to ask.
+ * A leader with another configuration is joined when it confirms its role, and a quorum of that configuration does so
+ * too. These servers have not spoken, and our broadcast may not reach them. The leader's voters are asked only after our
+ * own have not sufficed for one interval.
  */
-function unheardVoter(context: ElectionContext, { state, quorum }: Notification): ServerId | undefined {
-  if (state !== "LEADING" || context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return undefined;
-  const isUnheard = (id: ServerId) => context.outOfElection[id] === undefined && !context.unreachable.includes(id);
-  return quorum?.voters.find((id) => id !== context.self && !isVoter(context.quorum, id) && isUnheard(id));
+function unheardWitnesses(context: ElectionContext, { state, quorum, vote }: Notification): readonly ServerId[] {
+  if (quorum === undefined || vote.leader === context.self) return [];
+  const isUnheard = (id: ServerId) => id !== context.self && context.outOfElection[id] === undefined;
+  if (state !== "LEADING") return [vote.leader].filter(isUnheard);
+  if (context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return [];
+  return quorum.voters.filter((id) => id !== vote.leader && !isVoter(context.quorum, id) && isUnheard(id));
 }
 
 /** Tells the sender of a notification our vote, and whether our election is finished. */
@@ -103,17 +106,8 @@ export const electionMachine = setup({
       (isNotification(event, "LOOKING") && hasLostHistory(context)),
     establishedElsewhere: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
-    /**
-     * The sender's configuration differs from ours, and it follows a server that has not confirmed to us that it leads.
-     * Or it leads, and one of its voters has not confirmed that.
-     */
-    namesUnheardLeader: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") &&
-      event.quorum !== undefined &&
-      event.vote.leader !== context.self &&
-      (event.state === "LEADING"
-        ? unheardVoter(context, event) !== undefined
-        : context.outOfElection[event.vote.leader] === undefined),
+    lacksWitnesses: ({ context, event }) =>
+      isNotification(event, "FOLLOWING", "LEADING") && unheardWitnesses(context, event).length > 0,
     /** A notification from a server that is a voter only in a different configuration. */
     fromOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && event.quorum !== undefined && !counts({ context, event }),
@@ -225,17 +219,16 @@ export const electionMachine = setup({
             })),
           },
           {
-            guard: "namesUnheardLeader",
-            description: "The configurations differ: ask that server whether it leads.",
+            guard: "lacksWitnesses",
+            description: "The configurations differ: ask the leader, then its voters.",
             actions: [
               assign({ outOfElection: ({ context, event }) => afterWord(context, event).outOfElection }),
               {
                 type: "effect",
                 params: ({ context, event }) => ({
-                  type: "notification.answer",
-                  to: unheardVoter(context, event) ?? event.vote.leader,
+                  type: "notification.broadcast",
+                  to: unheardWitnesses(context, event),
                   vote: context.proposal,
-                  settled: false,
                 }),
               },
             ],

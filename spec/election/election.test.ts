@@ -363,7 +363,7 @@ test("a server whose voters are out of date asks those of the leader, and joins 
   four.fire();
   four.asked();
   told(2, "LEADING");
-  expect(four.asked()).toMatchObject([{ type: "notification.answer", to: 1 }]);
-  told(1, "FOLLOWING");
+  expect(four.asked()).toMatchObject([{ type: "notification.broadcast", to: [1, 3] }]);
+  told(3, "FOLLOWING");
   expect(four.asked()).toEqual([{ type: "election.decided", vote: vote(2) }]);
 });

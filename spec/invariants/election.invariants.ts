@@ -74,7 +74,7 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
   {
     id: "E4",
     name: "OnlyVotersCount",
-    sentence: "Servers that are not voters are neither counted nor elected.",
+    sentence: "While all servers have the same configuration, only its voters are counted or elected.",
     holds: ({ quorum, servers }) =>
       servers.every(({ phase, vote, votedFor, words }) => {
         const counted = [...votedFor, ...words];

@@ -294,7 +294,7 @@ export class Life implements Surroundings {
       case "snapshot.take":
         return this.disk.replaced(effect["zxid"] as Zxid);
       case "notification.broadcast":
-        for (const to of votersOf(this.quorum)) {
+        for (const to of (effect["to"] as ServerId[] | undefined) ?? votersOf(this.quorum)) {
           if (to !== this.self) this.#votes.push({ to, vote: effect["vote"] as Vote, settled: false });
         }
         return;

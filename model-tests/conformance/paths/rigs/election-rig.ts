@@ -253,7 +253,9 @@ export class ElectionRig extends RecordingRig {
       case "channels.connect":
         return others.flatMap((peer) => this.#dials(peer));
       case "notification.broadcast":
-        return others.flatMap((peer) => this.#sends(peer, effect["vote"] as Vote, "LOOKING"));
+        return ((effect["to"] as typeof others | undefined) ?? others).flatMap((peer) =>
+          this.#sends(peer, effect["vote"] as Vote, "LOOKING"),
+        );
       case "notification.answer": {
         const vote = effect["vote"] as Vote;
         const settled = vote.leader === self ? "LEADING" : voters.includes(self) ? "FOLLOWING" : "OBSERVING";

@@ -44,7 +44,7 @@ export class ElectionRole implements RoleElection {
         for (const id of votersOf(quorum)) notifications.connect(id);
         return;
       case "notification.broadcast":
-        for (const id of votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
+        for (const id of effect.to ?? votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
         return;
       case "notification.answer":
         return notifications.send(effect.to, effect.settled ? this.#settledState(effect.vote) : "LOOKING", effect.vote);
