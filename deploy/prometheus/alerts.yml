@@ -1,4 +1,4 @@
-# Alerts for Prometheus. The first group has the conditions of Apache ZooKeeper's own alert rules and works with both
+# Alerts for Prometheus. The first group has the conditions of Apache ZooKeeper's own alert rules, and one more, and works with both
 # kinds of servers; the second uses metrics that only Zoetrope has. `npm run tool -- alerts` tests with a real Prometheus
 # that each alert fires.
 groups:
@@ -68,6 +68,10 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} uses {{ $value }} of its heap" }
+      - alert: ReplicaDiverged
+        expr: digest_mismatches_count > 0
+        labels: { severity: critical }
+        annotations: { summary: "The tree of {{ $labels.instance }} differs from its leader's: see zoetrope compare" }
 
   - name: zoetrope
     rules:

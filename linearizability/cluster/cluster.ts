@@ -269,7 +269,7 @@ function configOf(own: ServerPorts, network: Network, options: ClusterOptions, i
   ]);
 }
 
-/** srvr reports the last zxid, whose upper half is the epoch, unless the leader has not committed a txn yet. */
+/** srvr reports the last zxid, whose upper half is a leader's epoch. */
 function epochIn(answer: string): number | null {
   const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
   return zxid === undefined ? null : Math.floor(Number.parseInt(zxid, 16) / 2 ** 32);

@@ -1,6 +1,7 @@
 /** Finds other software for tests on this machine: Debian's packages, or a ZooKeeper release in ZOOKEEPER_HOME. */
 
 import { existsSync, readdirSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
 import { execaSync } from "execa";
 
@@ -26,6 +27,12 @@ export const apacheTlsClassPath: string | null = (() => {
     (name) => /^netty-[a-z-]+\.jar$/.test(name) && name !== "netty-all.jar",
   );
   return jars.length === 0 ? null : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
+})();
+
+/** Class path of the newest Apache ZooKeeper 3.9, which `.ci/fetch-apache` downloads, or null. */
+export const referenceClassPath: string | null = (() => {
+  const home = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zoetrope", "apache-3.9");
+  return existsSync(join(home, "artifacts")) && run("java", ["-version"]) ? join(home, "lib", "*") : null;
 })();
 
 /** Class path of Apache Curator with its recipes and service discovery, or null. */

@@ -1,5 +1,6 @@
 /** After the faults: reads all nodes from every server after a sync, and checks that all servers have the same tree. */
 
+import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
 import type { Machine, Testbed } from "../cluster/testbed.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
@@ -60,7 +61,9 @@ async function readAll(client: RecordedClient): Promise<void> {
 async function sameZxid(cluster: Testbed): Promise<string[]> {
   const zxids = async () => Promise.all(cluster.servers.map((member) => cluster.lastZxid(member)));
   const untilMs = cluster.patienceMs() + CAUGHT_UP_WITHIN_MS;
-  for (let last = await zxids(); new Set(last).size > 1; last = await zxids()) {
+  // Until its first txn, a leader shows the beginning of its epoch.
+  const differ = (all: (number | null)[]) => new Set(all.filter((it) => !it || counterOf(it as Zxid) > 0)).size > 1;
+  for (let last = await zxids(); differ(last); last = await zxids()) {
     await cluster.time.sleep(50);
     if (cluster.patienceMs() <= untilMs) continue;
     const said = last.map((zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`);

@@ -23,3 +23,22 @@ test("empty containers and expired TTL nodes are deleted on every server, and no
   expect(new Set(digests).size).toBe(1);
   expect(world.complaints()).toEqual([]);
 });
+
+test("the check is as frequent as it is set, whatever the tick, and removes unused containers if that is set", async () => {
+  const config = ["checkIntervalMs=100", "maxNeverUsedIntervalMs=500"].map((line) => `znode.container.${line}\n`);
+  const world = new World({
+    seed: 4,
+    servers: 3,
+    tickTimeMs: 10_000,
+    config: `${config.join("")}extendedTypesEnabled=true`,
+  });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  const zk = world.client({ timeoutMs: 20_000 });
+  await world.get(zk.create("/unused", "", { container: true }));
+  await world.get(zk.create("/short", "", { ttlMs: 10 }));
+  for (const left of [["unused"], []]) {
+    await world.run(350);
+    expect([...(await world.get(zk.getChildren("/")))].sort()).toEqual([...left, "zookeeper"]);
+  }
+});

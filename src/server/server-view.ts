@@ -1,5 +1,5 @@
 /** The view and the actions of a server for operator commands, evaluated on request. */
-import type { SessionId } from "../../spec/vocabulary.ts";
+import { makeZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment } from "../common/io/environment.ts";
@@ -109,6 +109,10 @@ function viewOf(
     monotonicMs: () => environment.monotonicMs(),
     wallMs: () => environment.wallMs(),
     lastProcessedZxid: () => database.lastProcessedZxid,
+    shownZxid: () => {
+      const epoch = member.leaderRole?.primary == null ? 0 : peer.context.currentEpoch;
+      return Math.max(database.lastProcessedZxid, makeZxid(epoch, 0)) as Zxid;
+    },
     nodeCount: () => database.nodeCount,
     ephemeralCount: () => database.ephemeralCount,
     approximateDataSize: () => database.approximateDataSize,

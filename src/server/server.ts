@@ -250,6 +250,7 @@ export class Server implements OperatedServer {
       this.#tracer.started({ format: TRACE_FORMAT, self, standalone, kind, quorum, forceSync, beganMs, ...memoryOnly });
     }
     effects.push({ type: "timer.set", id: "tick", delayMs: tickTimeMs / 2 });
+    effects.push({ type: "timer.set", id: "containers", delayMs: this.config.containerCheckIntervalMs });
     if (purgeIntervalHours > 0) effects.push({ type: "timer.set", id: "purge", delayMs: 0 });
     const { secureClientPort, secureClientPortAddress } = this.config;
     this.member.ports.open("client");
@@ -300,6 +301,9 @@ export class Server implements OperatedServer {
         // buffer because this process was busy.
         this.#tickedMs = this.#clock.monotonicMs();
         return;
+      case "containers":
+        effects.push({ type: "timer.set", id, delayMs: this.config.containerCheckIntervalMs });
+        return this.member.checkContainers();
       case "purge":
         effects.push({ type: "timer.set", id, delayMs: this.config.purgeIntervalHours * MS_PER_HOUR });
         return this.storage.purge();

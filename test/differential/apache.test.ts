@@ -3,24 +3,27 @@
  * session ids and times. Intentional differences are named in the tests and not compared.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { apacheVersion, unless } from "../../linearizability/cluster/installed.ts";
 import { frame } from "../../src/client/connection/request.ts";
 import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 import { onlyPerms, STAGE, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
-import { Dialogue, type Sides, startSides } from "./dialogue.ts";
+import { Dialogue, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";
 
-/** The expected bytes are those of this version; later ones differ in places (docs/deviations.md). */
-const installed = apacheVersion?.startsWith("3.8.") ?? false;
+for (const reference of REFERENCES)
+  describe.skipIf(reference.lacks !== "")(
+    `the same bytes sent to us and to ${reference.version}${reference.lacks}`,
+    () => compare(reference),
+  );
 
-describe.skipIf(!installed)(`the same bytes sent to both servers${unless(installed, "Apache ZooKeeper 3.8")}`, () => {
+function compare(reference: (typeof REFERENCES)[number]): void {
+  const { isOld } = reference;
   let sides: Sides;
 
   beforeAll(async () => {
-    sides = await startSides();
+    sides = await startSides(reference);
   }, 90_000);
 
   afterAll(() => sides?.apache[Symbol.asyncDispose]());
@@ -39,6 +42,8 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     const client = await new Dialogue(sides).connect();
     for (const request of STAGE) await client.ask(request);
     for (const [what, request, err] of WRITE_ERRORS) {
+      // 3.9 logs these with the zxid of the txn before.
+      if (!isOld && err === "MARSHALLINGERROR") continue;
       const [reply] = await client.ask(request);
       expect(`${what} → ${errorName(reply?.err ?? 0)}`).toBe(`${what} → ${err}`);
     }
@@ -151,7 +156,7 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     const unreadable = ["/r/hidden", "/r/sealed"];
     for (const path of paths) {
       // 3.8.0 asks for no permission.
-      if (!unreadable.includes(path)) await client.ask(op.exists(path));
+      if (!isOld || !unreadable.includes(path)) await client.ask(op.exists(path));
       await client.ask(op.getData(path));
       await client.ask(op.getChildren(path));
       await client.ask(op.getChildren(path, false, OpCode.getChildren2));
@@ -286,13 +291,14 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
     await change(op.create("/p"), op.setData("/p", "1"), op.create("/p/c"), op.setData("/p/c", ""), op.remove("/p/c"));
     await change(op.create("/rec"), op.create("/rec/a"), op.create("/rec/a/b"), op.setData("/rec/a/b", "1"));
     await change(op.remove("/rec/a/b"), op.remove("/rec/a"), op.remove("/p"));
-    for (const type of [WatcherType.children, WatcherType.data, WatcherType.any]) {
-      await watcher.ask(op.checkWatches("/p", type));
-      await watcher.ask(op.checkWatches("/none", type));
+    for (const type of isOld ? [WatcherType.any] : Object.values(WatcherType))
+      for (const path of ["/p", "/rec", "/none"]) await watcher.ask(op.checkWatches(path, type));
+    for (const path of isOld ? [] : ["/p", "/rec"]) {
+      await watcher.ask(op.exists(path, true));
+      for (const type of [WatcherType.data, WatcherType.data, WatcherType.children])
+        await watcher.ask(op.removeWatches(path, type));
     }
-    await watcher.ask(op.removeWatches("/p", WatcherType.data));
-    await watcher.ask(op.removeWatches("/p", WatcherType.data));
-    await change(op.create("/p"), op.create("/p/c"));
+    await change(op.create("/p"), op.create("/p/c"), op.create("/rec/c"));
     await watcher.ask(op.removeWatches("/p", WatcherType.any));
     await watcher.ask(op.removeWatches("/p", WatcherType.any));
     await change(op.remove("/p/c"));
@@ -394,4 +400,4 @@ describe.skipIf(!installed)(`the same bytes sent to both servers${unless(install
       describeTxns(txnsIn(sides.apache.server(1).dataDir)),
     );
   });
-});
+}

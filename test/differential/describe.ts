@@ -29,7 +29,7 @@ export function describeReply(frame: Buffer, op: number | undefined, sessionId: 
   else if (err === NO_REPLY_BODY && op !== undefined) record = describeRecord(reader, op, sessionId, base);
   return {
     xid,
-    zxid: describeZxid(xid === Xid.notification ? -1 : zxid, base),
+    zxid: describeZxid(zxid, base),
     err,
     record,
     rest: reader.rest().toString("hex"),

@@ -3,6 +3,8 @@
 import { once } from "node:events";
 import { expect } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath, apacheVersion, referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { apacheLauncher } from "../../linearizability/cluster/launch.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type ConnectFields, connectFrame, replyIn, request } from "../../src/testing/support/raw-client.ts";
 import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
@@ -27,14 +29,29 @@ export interface Leniency {
 export interface Sides {
   readonly own: StandaloneServer;
   readonly apache: Ensemble;
+  /** Whether it is 3.8. */
+  readonly isOld: boolean;
 }
 
+/** The versions of Apache ZooKeeper to compare with. We follow 3.9 where they differ (docs/deviations.md). */
+export const REFERENCES = [
+  { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },
+  { version: "3.9", classPath: referenceClassPath },
+].map((it) => ({
+  ...it,
+  isOld: it.version === "3.8",
+  lacks: unless(it.classPath !== null, `Apache ZooKeeper ${it.version}`),
+}));
+type Reference = (typeof REFERENCES)[number];
+
 /** `more`: additional lines of Apache's zoo.cfg. */
-export async function startSides(more: readonly string[] = []): Promise<Sides> {
+export async function startSides({ classPath, isOld }: Reference, more: readonly string[] = []): Promise<Sides> {
   const settings = ["tickTime=2000", `maxSessionTimeout=${SESSION_TIMEOUT_MS}`, "maxClientCnxns=0", ...more];
+  const launcher = apacheLauncher(undefined, classPath);
   return {
     own: new StandaloneServer({ maxSessionTimeoutMs: SESSION_TIMEOUT_MS }),
-    apache: await startEnsemble({ servers: 1, kind: "apache", settings, timeoutMs: 60_000 }),
+    apache: await startEnsemble({ servers: 1, kind: "apache", launcher, settings, timeoutMs: 60_000 }),
+    isOld,
   };
 }
 
@@ -45,6 +62,10 @@ export class Dialogue {
 
   constructor(sides: Sides) {
     this.#sides = sides;
+  }
+
+  get isOld(): boolean {
+    return this.#sides.isOld;
   }
 
   /** Opens a connection to each server without sending anything. */
@@ -166,7 +187,10 @@ export class Pair {
         const [one] = index < 0 ? [] : open.splice(index, 1);
         const base = this.#dialogue.bases[at] as number;
         const told = describeReply(bytes, one?.op, this.sessionIds[at] as bigint, base);
-        return leniency.zxid === true ? { ...told, zxid: "any" } : told;
+        // The events of 3.8 have no zxid.
+        return leniency.zxid === true || (xid === Xid.notification && this.#dialogue.isOld)
+          ? { ...told, zxid: "any" }
+          : told;
       });
     });
     this.#asked = [];

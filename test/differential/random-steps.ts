@@ -30,7 +30,7 @@ export type Act =
       readonly what: string;
       readonly request: (root: string) => RawRequest;
     }
-  /** Only if the client may read the node, because 3.8.0 requires no permission for this (ZOOKEEPER-2590). */
+  /** 3.8.0 requires no permission for this, and is asked only about readable nodes (ZOOKEEPER-2590). */
   | { readonly act: "exists"; readonly client: number; readonly path: string; readonly watch: boolean }
   /** The client drops its connection and comes back to its session, with the watches that it remembers. */
   | { readonly act: "reconnect"; readonly client: number; readonly watched: readonly string[] }
@@ -94,7 +94,6 @@ const isSequential = (mode: number): boolean =>
 type Made = { readonly what: string; readonly request: (root: string) => RawRequest };
 const made = (what: string, request: (root: string) => RawRequest): Made => ({ what, request });
 
-/** `types` excludes create2 in a multi, which 3.8.0 answers differently. */
 const create = (types: fc.Arbitrary<number>): fc.Arbitrary<Made> =>
   fc
     .record({ mode: flags, plain: path, seq: sequence, content: data, access: acl, type: types })
@@ -121,11 +120,12 @@ const setAcl = fc
     made(`setACL ${below} ${at} ${JSON.stringify(access)}`, (root) => op.setAcl(`${root}${below}`, access, at)),
   );
 
-const multi = fc
-  .array(fc.oneof(create(fc.constant(OpCode.create)), remove, setData, check), { maxLength: 5 })
-  .map((ops) =>
-    made(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) => op.multi(ops.map((it) => it.request(root)))),
-  );
+const multi = (types: fc.Arbitrary<number>) =>
+  fc
+    .array(fc.oneof(create(types), remove, setData, check), { maxLength: 5 })
+    .map((ops) =>
+      made(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) => op.multi(ops.map((it) => it.request(root)))),
+    );
 const multiRead = fc
   .array(
     path.chain((below) =>
@@ -166,14 +166,16 @@ const read = (watched: fc.Arbitrary<boolean>): fc.Arbitrary<Made> =>
     }
   });
 
-const persistentWatches = (mode: AddWatchMode): fc.Arbitrary<Made> =>
+const persistentWatches = (modes: readonly AddWatchMode[], types: readonly WatcherType[]): fc.Arbitrary<Made> =>
   fc
-    .tuple(path, fc.nat({ max: 3 }))
-    .map(([below, kind]) =>
-      kind < 3
-        ? made(`addWatch ${below} ${mode}`, (root) => op.addWatch(`${root}${below}`, mode))
-        : made(`removeWatches ${below}`, (root) => op.removeWatches(`${root}${below}`, WatcherType.any)),
-    );
+    .tuple(path, fc.nat({ max: 3 }), fc.constantFrom(...modes), fc.constantFrom(...types))
+    .map(([below, kind, mode, type]) => {
+      if (kind < 2) return made(`addWatch ${below} ${mode}`, (root) => op.addWatch(`${root}${below}`, mode));
+      // 3.8.0 finds the watches of other sessions too.
+      if (kind === 2 && types.length > 1)
+        return made(`checkWatches ${below} ${type}`, (root) => op.checkWatches(`${root}${below}`, type));
+      return made(`removeWatches ${below} ${type}`, (root) => op.removeWatches(`${root}${below}`, type));
+    });
 
 const auth = fc
   .constantFrom("ann:secret", "bob:secret", "ann:other")
@@ -242,15 +244,17 @@ const asked = (request: fc.Arbitrary<Made>): fc.Arbitrary<Act> =>
     toString: () => `${who}: ${what}`,
   }));
 
-/** One kind of watch per script, since different kinds on one path are an intended difference. null: standard ones. */
-function acts(mode: AddWatchMode | null): fc.Arbitrary<Act> {
-  const persistent = mode !== null;
+/** `modes`: of the script's persistent watches. In 3.8, a watch replaces one of another kind, so a script has one kind. */
+function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act> {
+  const persistent = isOld && modes.length > 0;
+  const types = isOld ? [WatcherType.any] : Object.values(WatcherType);
   return fc.oneof(
     { weight: 14, arbitrary: asked(create(createType)) },
     { weight: 6, arbitrary: asked(remove) },
     { weight: 6, arbitrary: asked(setData) },
     { weight: 3, arbitrary: asked(setAcl) },
-    { weight: 5, arbitrary: asked(multi) },
+    // 3.8.0 answers create2 in a multi like create.
+    { weight: 5, arbitrary: asked(multi(isOld ? fc.constant(OpCode.create) : createType)) },
     { weight: 11, arbitrary: asked(read(persistent ? fc.constant(false) : fc.boolean())) },
     {
       weight: 2,
@@ -262,7 +266,7 @@ function acts(mode: AddWatchMode | null): fc.Arbitrary<Act> {
       }),
     },
     { weight: 2, arbitrary: asked(multiRead) },
-    { weight: persistent ? 6 : 0, arbitrary: asked(persistentWatches(mode ?? AddWatchMode.persistent)) },
+    ...(modes.length > 0 ? [{ weight: 8, arbitrary: asked(persistentWatches(modes, types)) }] : []),
     { weight: 1, arbitrary: asked(auth) },
     { weight: 3, arbitrary: asked(declared) },
     {
@@ -277,11 +281,12 @@ function acts(mode: AddWatchMode | null): fc.Arbitrary<Act> {
   );
 }
 
-export function scripts(length: number): fc.Arbitrary<readonly Act[]> {
-  const script = (mode: AddWatchMode | null) =>
-    fc.array(acts(mode), { minLength: length / 2, maxLength: length, size: "max" });
+export function scripts(length: number, isOld: boolean): fc.Arbitrary<readonly Act[]> {
+  const script = (...modes: AddWatchMode[]) =>
+    fc.array(acts(modes, isOld), { minLength: length / 2, maxLength: length, size: "max" });
+  if (!isOld) return script(...Object.values(AddWatchMode));
   return fc.oneof(
-    { weight: 4, arbitrary: script(null) },
+    { weight: 4, arbitrary: script() },
     { weight: 1, arbitrary: script(AddWatchMode.persistent) },
     { weight: 1, arbitrary: script(AddWatchMode.persistentRecursive) },
   );

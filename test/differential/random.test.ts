@@ -5,33 +5,32 @@
  */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
-import { apacheVersion, unless } from "../../linearizability/cluster/installed.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { Dialogue, type Pair, type Sides, startSides } from "./dialogue.ts";
+import { Dialogue, type Pair, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { type Act, CLIENTS, scripts } from "./random-steps.ts";
 
-const installed = apacheVersion?.startsWith("3.8.") ?? false;
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 120);
 const ACTS = 40;
 
-describe.skipIf(!installed)(`random scripts on both servers${unless(installed, "Apache ZooKeeper 3.8")}`, () => {
-  let sides: Sides;
+for (const reference of REFERENCES)
+  describe.skipIf(reference.lacks !== "")(`random scripts on us and on ${reference.version}${reference.lacks}`, () => {
+    let sides: Sides;
 
-  beforeAll(async () => {
-    // Only answers are compared, so the disk does not matter.
-    sides = await startSides(["forceSync=no"]);
-  }, 90_000);
+    beforeAll(async () => {
+      // Only answers are compared, so the disk does not matter.
+      sides = await startSides(reference, ["forceSync=no"]);
+    }, 90_000);
 
-  afterAll(() => sides?.apache[Symbol.asyncDispose]());
+    afterAll(() => sides?.apache[Symbol.asyncDispose]());
 
-  test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
-    let roots = 0;
-    const same = fc.asyncProperty(scripts(ACTS), (script) => play(sides, `/r${roots++}`, script));
-    await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });
+    test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
+      let roots = 0;
+      const same = fc.asyncProperty(scripts(ACTS, reference.isOld), (script) => play(sides, `/r${roots++}`, script));
+      await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });
+    });
   });
-});
 
 /** Compares what every client hears after every act. `root`: a path that no earlier script has used. */
 async function play(sides: Sides, root: string, script: readonly Act[]): Promise<void> {
@@ -54,7 +53,8 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
       break;
     case "exists": {
       const path = `${root}${act.path}`;
-      if (await mayRead(client, path)) await client.ask(op.exists(path, act.watch), { eventOrder: true });
+      if (!dialogue.isOld || (await mayRead(client, path)))
+        await client.ask(op.exists(path, act.watch), { eventOrder: true });
       break;
     }
     case "reconnect": {

@@ -34,6 +34,7 @@ export class ServerCounters {
   /** Connections refused because of maxClientCnxns or other limits. */
   connectionsRejected = 0;
   connectionsDropped = 0;
+  sessionlessExpired = 0;
   largeRequestsRejected = 0;
   /** Requests refused because they had waited longer than throttled_op_wait_time. */
   throttledOps = 0;
@@ -58,6 +59,10 @@ export class ServerCounters {
   /** Time in ms from the leader's wall clock in a txn to its application to this tree. */
   readonly propagationMs = new Distribution();
   watchesFired = 0;
+  /** Number of watchers that each event has reached, by EventType less 1. */
+  readonly watchersReached = [new Distribution(), new Distribution(), new Distribution(), new Distribution()] as const;
+  /** Txns after which the tree's digest differed from the leader's. */
+  digestMismatches = 0;
   /** Log writes that took longer than fsync.warningthresholdms. */
   slowFsyncs = 0;
   readonly fsyncMs = new Distribution();
@@ -102,7 +107,7 @@ export class ServerCounters {
 
   /** Starts a new window for the quantiles, which cover the last one to two windows. */
   rotate(): void {
-    for (const series of Object.values(this))
+    for (const series of Object.values(this).flat())
       if (series instanceof Distribution || series instanceof NamespaceSizes) series.rotate();
   }
 }

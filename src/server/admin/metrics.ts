@@ -119,6 +119,9 @@ function countersOf({ counters, config }: ServerView): NumberMetric[] {
     counter("connection_drop_count", counters.connectionsDropped),
     counter("connection_revalidate_count", counters.sessionsRevalidated),
     counter("throttled_ops", counters.throttledOps),
+    counter("large_requests_rejected", counters.largeRequestsRejected),
+    counter("sessionless_connections_expired", counters.sessionlessExpired),
+    counter("digest_mismatches_count", counters.digestMismatches),
     counter("stale_sessions_expired", counters.sessionsExpired),
     counter("bytes_received_count", counters.bytesReceived),
     counter("response_bytes", counters.bytesSent),
@@ -155,6 +158,11 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
     summary("snapshottime", counters.snapshotMs, MEDIAN),
     summary("dbinittime", counters.recoveryMs, MEDIAN),
     summary("election_time", counters.electionMs, MEDIAN),
+    // Both end when this server serves.
+    summary("unavailable_time", counters.electionMs, MEDIAN),
+    ...["created", "deleted", "changed", "children"].map((event, at) =>
+      summary(`node_${event}_watch_count`, counters.watchersReached[at]!, MEDIAN),
+    ),
     // There is no read_per_namespace: finding the namespace would make small reads 5 % slower.
     ...Array.from(counters.writeSizes.entries(), ([key, series]) => ({
       ...summary("write_per_namespace", series, MEDIAN),

@@ -50,6 +50,8 @@ export interface ServerView {
   monotonicMs(): number;
   wallMs(): number;
   lastProcessedZxid(): Zxid;
+  /** The same, but at least the beginning of a leader's epoch, as Apache's commands show it (Leader.startZkServer). */
+  shownZxid(): Zxid;
   /** Number of nodes as counted by Apache: the root counts twice, so a new tree has 5. */
   nodeCount(): number;
   /** Number of all ephemeral znodes. */

@@ -77,6 +77,9 @@ export interface Settings
   readonly digestEnabled: boolean;
   readonly skipAcl: boolean;
   readonly containerCheckIntervalMs: number;
+  readonly containersPerMinute: number;
+  /** Age at which a container that never had a child is removed; 0: never. */
+  readonly unusedContainerMs: number;
   /** File to which a trace for `npm run tool -- traces` is appended; null: no trace. */
   readonly traceFile: string | null;
 }
@@ -179,7 +182,7 @@ export interface BudgetSettings {
   readonly watchMemoryBytes: number;
   /** Number of identities that one connection can add by authenticating, with 256 bytes each on average. */
   readonly maxIdentities: number;
-  /** The longest list of children that is sent to a client. A request for a longer one is refused. */
+  /** The longest list of children, or answer to a multiRead, that is sent to a client. A request for a longer one is refused. */
   readonly maxListBytes: number;
   /** The paths of one session's ephemeral nodes, which its end deletes in one txn. Further ones are refused. */
   readonly maxEphemeralBytes: number;

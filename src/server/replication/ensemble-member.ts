@@ -200,6 +200,10 @@ export class EnsembleMember {
     this.#peer.tick();
   }
 
+  checkContainers(): void {
+    (this.roles.standalone ?? this.roles.leader?.primary)?.checkContainers();
+  }
+
   fire(timer: string): void {
     if (timer.startsWith("peer:")) this.peer.fire(timer);
     else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
@@ -405,8 +409,8 @@ export class EnsembleMember {
 
   #clients(): RoleClients {
     const { config, replica, service, environment, counters, report, unexpected, effects } = this.#options;
-    const { serverId: self, tickTimeMs, containerCheckIntervalMs } = config;
-    const times = { tickTimeMs, containerCheckIntervalMs };
+    const { serverId: self, tickTimeMs } = config;
+    const times = { tickTimeMs, containers: config };
     const reconfig = this.#reconfiguration;
     const given = { self, ...times, replica, service, environment, counters, report, unexpected, reconfig };
     const prepare: PrimaryOptions["prepare"] = (tracker) =>

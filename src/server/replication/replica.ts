@@ -126,9 +126,7 @@ export class Replica implements RoleState {
     this.#counters.txnsApplied++;
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
-    if (database.exact && txn.digest !== null && !this.#digestMismatchTold && !database.agreesWith(txn.digest)) {
-      this.#tellMismatch(txn);
-    }
+    if (database.exact && txn.digest !== null && !database.agreesWith(txn.digest)) this.#tellMismatch(txn);
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
     if (!database.exact) this.#storage.postponeSnapshot();
@@ -140,6 +138,8 @@ export class Replica implements RoleState {
    * digests.
    */
   #tellMismatch({ zxid, type }: Txn): void {
+    this.#counters.digestMismatches++;
+    if (this.#digestMismatchTold) return;
     this.#digestMismatchTold = true;
     this.#report({
       level: "error",

@@ -48,6 +48,7 @@ const OBSERVER: SyncedLearnerView = {
 
 /** A server in the state of the recordings: three connections, two sessions, a few watches and ephemeral znodes. */
 export function exampleServer(mode: ServingMode | null, config: ServerConfig = standaloneConfig): OperatedServer {
+  const zxid = () => (mode === "leader" ? makeZxid(1, 0x12) : (6 as Zxid));
   const counters = new ServerCounters(1000);
   Object.assign(counters, { packetsReceived: 16, packetsSent: 15 });
   for (const ms of [0, 1, 2, 7]) counters.latency.add(ms);
@@ -106,7 +107,8 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     peerState: () => "leading - broadcast",
     monotonicMs: () => 6000,
     wallMs: () => WALL_MS,
-    lastProcessedZxid: () => (mode === "leader" ? makeZxid(1, 0x12) : (6 as Zxid)),
+    lastProcessedZxid: zxid,
+    shownZxid: zxid,
     nodeCount: () => 9,
     ephemeralCount: () => 2,
     approximateDataSize: () => 60,

@@ -56,7 +56,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
   return {
     self: member.self,
     tickTimeMs: 1,
-    containerCheckIntervalMs: Number.POSITIVE_INFINITY,
+    containers: { containerCheckIntervalMs: 1, containersPerMinute: 0, unusedContainerMs: 0 },
     replica: replica as unknown as PrimaryOptions["replica"],
     service: {} as PrimaryOptions["service"],
     environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],

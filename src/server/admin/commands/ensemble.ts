@@ -114,7 +114,7 @@ const zabstate = question({
 
 function zabJson(view: ServerView, own: ServerSpec): JsonObject {
   const { config } = view;
-  const zxid = view.lastProcessedZxid();
+  const zxid = view.shownZxid();
   const client = view.clientAddress();
   return {
     myid: config.serverId,

@@ -47,7 +47,7 @@ function statistics(view: ServerView): Statistics {
     packetsSent: counters.packetsSent,
     connectionCount: view.connectionCount(),
     outstanding: counters.outstanding,
-    lastProcessedZxid: view.lastProcessedZxid(),
+    lastProcessedZxid: view.shownZxid(),
     nodeCount: view.nodeCount(),
     responseBytes: counters.responseSize,
     proposalBytes: mode === "leader" ? counters.proposalSize : null,

@@ -72,6 +72,8 @@ export const DEFAULTS: Settings = {
   digestEnabled: true,
   skipAcl: false,
   containerCheckIntervalMs: 60_000,
+  containersPerMinute: 10_000,
+  unusedContainerMs: 0,
   ...ADMIN_DEFAULTS,
   ...AUDIT_DEFAULTS,
   traceFile: null,
@@ -134,6 +136,8 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["digest.enabled", key("digestEnabled", flag, true)],
   ["skipACL", key("skipAcl", yesNo, true)],
   ["znode.container.checkIntervalMs", key("containerCheckIntervalMs", integer(1, "ms"), true)],
+  ["znode.container.maxPerMinute", key("containersPerMinute", integer(1, "nodes"), true)],
+  ["znode.container.maxNeverUsedIntervalMs", key("unusedContainerMs", integer(0, "ms, 0 = never"), true)],
   ...ADMIN_KEYS,
   ...AUDIT_KEYS,
   // Not a key of Apache ZooKeeper, hence the prefix.

@@ -63,7 +63,7 @@ const MOST_IDENTITIES = 60_000;
 
 export const BUDGET_DEFAULTS: BudgetSettings = {
   clientMemoryBytes: 512 * MIB,
-  watchMemoryBytes: 64 * MIB,
+  watchMemoryBytes: 256 * MIB,
   maxIdentities: 256,
   maxListBytes: 128 * MIB,
   maxEphemeralBytes: 32 * MIB,

@@ -2,23 +2,39 @@ import { expect, test } from "vitest";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { createBody, Txns } from "../../../testing/support/tree-txns.ts";
 import { Database } from "../../tree/database.ts";
-import { removable } from "./container-manager.ts";
+import { ContainerManager, type ContainerRules } from "./container-manager.ts";
+
+/** So many nodes have expired; the removals are not applied. */
+function managerOf(nodes: number, length: number, rules: Partial<ContainerRules>) {
+  const database = new Database({ extendedTypes: true });
+  const txns = new Txns();
+  for (let i = 0; i < nodes; i++) {
+    const { ephemeral: _, ...fields } = createBody(`/${String(i).padEnd(length, "x")}`);
+    database.apply(txns.of({ ...fields, type: OpCode.createTTL, ttl: 1 }));
+  }
+  const all = { containerCheckIntervalMs: 60_000, containersPerMinute: 10_000, unusedContainerMs: 0, ...rules };
+  const manager = new ContainerManager(database, all);
+  return { manager, count: () => manager.removable(Number.MAX_SAFE_INTEGER).length };
+}
 
 test.each([
-  { nodes: 5, length: 1, allowed: 10_000, now: 5, left: 0 },
-  { nodes: 5, length: 1, allowed: 3, now: 3, left: 0 },
-  { nodes: 1500, length: 1, allowed: 10_000, now: 1000, left: 9000 },
-  { nodes: 4, length: 600_000, allowed: 10_000, now: 2, left: 9998 },
-])(
-  "a tick removes $now of $nodes expired nodes with names of length $length",
-  ({ nodes, length, allowed, now, left }) => {
-    const database = new Database({ extendedTypes: true });
-    const txns = new Txns();
-    for (let i = 0; i < nodes; i++) {
-      const { ephemeral: _, ...fields } = createBody(`/${String(i).padEnd(length, "x")}`);
-      database.apply(txns.of({ ...fields, type: OpCode.createTTL, ttl: 1 }));
-    }
-    const found = removable(database, Number.MAX_SAFE_INTEGER, allowed);
-    expect([found.paths.length, found.left]).toEqual([now, left]);
-  },
-);
+  { nodes: 5, length: 1, allowed: 10_000, counts: [5, 0] },
+  { nodes: 5, length: 1, allowed: 3, counts: [3, 0] },
+  { nodes: 1500, length: 1, allowed: 1200, counts: [1000, 200] },
+  { nodes: 4, length: 600_000, allowed: 10_000, counts: [2, 2] },
+])("two ticks remove $counts of $nodes nodes with names of length $length", ({ nodes, length, allowed, counts }) => {
+  const { manager, count } = managerOf(nodes, length, { containersPerMinute: allowed });
+  expect(count()).toBe(0);
+  manager.beginCheck();
+  expect([count(), count()]).toEqual(counts);
+});
+
+test("maxPerMinute holds if the checks are more frequent", () => {
+  const { manager, count } = managerOf(100, 1, { containersPerMinute: 15, containerCheckIntervalMs: 1000 });
+  let removed = 0;
+  for (let second = 0; second < 60; second++) {
+    manager.beginCheck();
+    removed += count();
+  }
+  expect(removed).toBe(15);
+});

@@ -7,39 +7,63 @@
 import type { Database } from "../../tree/database.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 
-/** ContainerManager.maxPerMinute: limits the rate, so that a large clean-up does not slow down clients. */
-const MAX_PER_MINUTE = 10_000;
+export interface ContainerRules {
+  readonly containerCheckIntervalMs: number;
+  /** Limits the rate of removals, so that a large clean-up does not slow down clients. */
+  readonly containersPerMinute: number;
+  /** A container that never had a child is removed after this time; 0: it stays. */
+  readonly unusedContainerMs: number;
+}
+
 /** A check that finds more continues at the next tick, because clients wait while the deletes are prepared. */
 const MAX_PER_TICK = 1000;
 const MAX_CHARACTERS_PER_TICK = 2 ** 20;
 
-/** How many nodes a check may remove. `sinceMs`: time since the last check. */
-export function allowedRemovals(sinceMs: number): number {
-  return Math.max(1, Math.floor((MAX_PER_MINUTE * sinceMs) / 60_000));
-}
+export class ContainerManager {
+  readonly #database: Database;
+  readonly #rules: ContainerRules;
+  /** How many more nodes may be removed. A low rate adds less than one with each check. */
+  #allowed = 0;
+  #isChecking = false;
 
-/**
- * Paths to remove in this tick, and how many of the `allowed` are left for the next; 0 if the check is complete.
- * `wallMs`: the present time, comparable with mtime.
- */
-export function removable(database: Database, wallMs: number, allowed: number): { paths: string[]; left: number } {
-  const { tree } = database;
-  const most = Math.min(allowed, MAX_PER_TICK);
-  const paths: string[] = [];
-  let characters = 0;
-  const isFull = (): boolean => paths.length >= most || characters >= MAX_CHARACTERS_PER_TICK;
-  const addIfEmpty = (node: Znode): void => {
-    if (tree.numChildren(node) > 0) return;
-    const path = tree.path(node);
-    paths.push(path);
-    characters += path.length;
-  };
-  database.forEachContainer((node) => {
-    // A container that never had a child may still be in preparation.
-    if (!isFull() && tree.cversion(node) > 0) addIfEmpty(node);
-  });
-  database.forEachTtl((node, ttlMs) => {
-    if (!isFull() && wallMs - tree.mtime(node) > ttlMs) addIfEmpty(node);
-  });
-  return { paths, left: isFull() ? allowed - paths.length : 0 };
+  constructor(database: Database, rules: ContainerRules) {
+    this.#database = database;
+    this.#rules = rules;
+  }
+
+  /** To be called every `containerCheckIntervalMs`. */
+  beginCheck(): void {
+    const ofCheck = (this.#rules.containersPerMinute * this.#rules.containerCheckIntervalMs) / 60_000;
+    this.#allowed = Math.min(this.#allowed + ofCheck, Math.ceil(ofCheck));
+    this.#isChecking = this.#allowed >= 1;
+  }
+
+  /** The next paths of the present check; none if it is complete. `wallMs`: the present time, comparable with mtime. */
+  removable(wallMs: number): string[] {
+    if (!this.#isChecking) return [];
+    const { tree } = this.#database;
+    const { unusedContainerMs } = this.#rules;
+    const most = Math.min(Math.floor(this.#allowed), MAX_PER_TICK);
+    const paths: string[] = [];
+    let characters = 0;
+    const isFull = (): boolean => paths.length >= most || characters >= MAX_CHARACTERS_PER_TICK;
+    const addIfEmpty = (node: Znode): void => {
+      if (tree.numChildren(node) > 0) return;
+      const path = tree.path(node);
+      paths.push(path);
+      characters += path.length;
+    };
+    const isOlder = (node: Znode, ms: number): boolean => wallMs - tree.mtime(node) > ms;
+    this.#database.forEachContainer((node) => {
+      // A container that never had a child may still be in preparation.
+      const isDone = tree.cversion(node) > 0 || (unusedContainerMs > 0 && isOlder(node, unusedContainerMs));
+      if (!isFull() && isDone) addIfEmpty(node);
+    });
+    this.#database.forEachTtl((node, ttlMs) => {
+      if (!isFull() && isOlder(node, ttlMs)) addIfEmpty(node);
+    });
+    this.#allowed -= paths.length;
+    this.#isChecking = isFull() && this.#allowed >= 1;
+    return paths;
+  }
 }

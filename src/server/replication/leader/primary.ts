@@ -21,7 +21,7 @@ import type { Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
-import { allowedRemovals, removable } from "./container-manager.ts";
+import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
 import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
 
@@ -38,7 +38,7 @@ export interface Leadership {
 export interface PrimaryOptions {
   readonly self: ServerId;
   readonly tickTimeMs: number;
-  readonly containerCheckIntervalMs: number;
+  readonly containers: ContainerRules;
   readonly replica: Replica;
   readonly service: ClientService;
   readonly environment: Environment;
@@ -70,9 +70,7 @@ export class Primary implements Upstream {
   readonly #options: PrimaryOptions;
   readonly #leadership: Leadership;
   readonly #prepare: Prepare;
-  #containersCheckedMs: number;
-  /** How many more nodes the present check of containers may remove. */
-  #removalsLeft = 0;
+  readonly #containers: ContainerManager;
   /**
    * Requests that wait for the next leader, or for the end of a failed transfer; null if there is no reason to wait.
    */
@@ -88,7 +86,7 @@ export class Primary implements Upstream {
     this.serverId = options.self;
     const { replica, environment } = options;
     this.establishedAtMs = environment.monotonicMs();
-    this.#containersCheckedMs = this.establishedAtMs;
+    this.#containers = new ContainerManager(replica.database, options.containers);
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
       unexpected: (state, event) => options.unexpected("session", state, event),
@@ -218,7 +216,7 @@ export class Primary implements Upstream {
 
   tick(): void {
     const nowMs = this.#options.environment.monotonicMs();
-    this.#removeContainers(nowMs);
+    this.#removeContainers();
     const expired = this.tracker.expire(nowMs);
     for (const id of expired) {
       this.#options.counters.sessionsExpired++;
@@ -228,17 +226,14 @@ export class Primary implements Upstream {
       this.#options.report({ level: "info", message: "sessions expired", data: { count: expired.length } });
   }
 
-  #removeContainers(nowMs: number): void {
-    const { replica, environment, containerCheckIntervalMs, self } = this.#options;
-    const sinceMs = nowMs - this.#containersCheckedMs;
-    if (sinceMs >= containerCheckIntervalMs) {
-      this.#containersCheckedMs = nowMs;
-      this.#removalsLeft = allowedRemovals(sinceMs);
-    }
-    if (this.#removalsLeft === 0) return;
-    const { paths, left } = removable(replica.database, environment.wallMs(), this.#removalsLeft);
-    this.#removalsLeft = left;
-    for (const path of paths) {
+  checkContainers(): void {
+    this.#containers.beginCheck();
+    this.#removeContainers();
+  }
+
+  #removeContainers(): void {
+    const { environment, self } = this.#options;
+    for (const path of this.#containers.removable(environment.wallMs())) {
       const body = new JuteWriter(4 + path.length);
       body.ustring(path);
       this.submit({

@@ -156,6 +156,7 @@ export class Connections {
       const { state, timeoutMs, socket } = connection;
       const patienceMs = standsForSession(state) ? timeoutMs + SILENCE_GRACE_MS : this.#sessionlessTimeoutMs;
       if (nowMs - connection.heardMs <= patienceMs) continue;
+      if (!isClosed[state] && !standsForSession(state)) this.#counters.sessionlessExpired++;
       if (isClosed[state]) this.#effects.push({ type: "socket.destroy", socket });
       else this.step(connection, "SILENT");
     }

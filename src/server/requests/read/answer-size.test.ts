@@ -24,12 +24,19 @@ function withLongChildren(count: number, server = new StandaloneServer()): Stand
 test("a multiRead that repeats a list with one long name is refused, and the log names the client", () => {
   const server = withLongChildren(1);
   const client = server.connect();
-  const reply = client.one(...op.multi(Array(20).fill(op.getChildren("/a")), OpCode.multiRead));
-  expect(reply.err).toBe(ErrorCode.MARSHALLINGERROR);
+  const reply = client.one(...op.multi(Array(200).fill(op.getChildren("/a")), OpCode.multiRead));
+  expect(reply.err).toBe(ErrorCode.CONNECTIONLOSS);
   expect(server.reports.at(-1)).toMatchObject({
     message: expect.stringContaining("multiRead"),
     data: { socket: client.socket },
   });
+});
+
+test("a multiRead of 300 nodes of 200 KB, as Pulsar makes them, is answered", () => {
+  const client = new StandaloneServer().connect();
+  client.one(...op.create("/a", { data: "x".repeat(200_000) }));
+  expect(client.one(...op.multi(Array(300).fill(op.getData("/a")), OpCode.multiRead)).err).toBe(ErrorCode.OK);
+  expect(client.closed).toBe(false);
 });
 
 test("a list above the limit is refused without setting a watch, until it is shorter again", () => {

@@ -9,15 +9,12 @@ const SMALL_REPLY_BYTES = 128;
 /** In addition to the texts; an entry takes longer than its bytes suggest. */
 const ACL_ENTRY_BYTES = 48;
 
-/** A multiRead with a longer answer is refused. */
-export const MAX_MULTI_READ_BYTES = 16 * 2 ** 20;
-
 /** The reads of a multiRead. There may be tens of thousands, so their paths do not become strings. */
 export interface MultiRead {
   /** getData or getChildren. */
   readonly ops: readonly number[];
   readonly nodes: readonly (Znode | undefined)[];
-  /** Estimated size of the answer. The search ends as soon as it exceeds MAX_MULTI_READ_BYTES. */
+  /** Estimated size of the answer. */
   readonly answerBytes: number;
 }
 
@@ -39,7 +36,7 @@ export function findMultiRead(tree: DataTree, bytes: Buffer, at: number, end: nu
   let answerBytes = 0;
   reader.reset(bytes, at, end);
   try {
-    while (answerBytes <= MAX_MULTI_READ_BYTES) {
+    for (;;) {
       const op = reader.int();
       const isEnd = reader.bool();
       reader.int();

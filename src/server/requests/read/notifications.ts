@@ -58,6 +58,7 @@ export class Notifications {
     // Otherwise the path would reveal the node's existence to clients that may not read it (CVE-2024-23944).
     const acl = this.#config.skipAcl ? null : this.#database.aclOfEvent(type, path);
     const event = this.#encoded(type, path, zxid);
+    this.#counters.watchersReached[type - 1]?.add(watchers.length);
     for (let i = 0; i < watchers.length; i++) {
       const watcher = watchers[i]!;
       if (acl !== null && !checkAcl(acl, Perms.READ, watcher.authInfo)) continue;

@@ -17,7 +17,7 @@ import type { ClientConnection } from "../connection/client-connection.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 import type { ServingConfig } from "../serving-options.ts";
-import { findMultiRead, MAX_MULTI_READ_BYTES } from "./answer-size.ts";
+import { findMultiRead } from "./answer-size.ts";
 
 const OPEN_ACL_KEY = -1;
 
@@ -223,12 +223,11 @@ export class Reads {
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
     const isLong = tree.hasLongChildList(node);
-    if (isLong && tree.childListBytes(node) > this.#maxListBytes)
-      return this.#refuse(
-        connection,
-        "the list of children is too long (zoetrope.maxListBytes)",
-        tree.childListBytes(node),
-      );
+    if (isLong && tree.childListBytes(node) > this.#maxListBytes) {
+      const reason = "the list of children is too long (zoetrope.maxListBytes)";
+      this.#options.refused(connection, reason, tree.childListBytes(node));
+      return ErrorCode.MARSHALLINGERROR;
+    }
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "child");
     if (isLong) {
       this.#listed = node;
@@ -262,18 +261,16 @@ export class Reads {
     return ErrorCode.OK;
   }
 
-  #refuse(connection: ClientConnection, reason: string, bytes: number): number {
-    this.#options.refused(connection, reason, bytes);
-    return ErrorCode.MARSHALLINGERROR;
-  }
-
   /** Each read succeeds or fails on its own. */
   #multiRead(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const found = findMultiRead(this.#database.tree, bytes, this.#reader.offset, this.#reader.end);
     if (found === null) return ErrorCode.MARSHALLINGERROR;
     const { ops, nodes, answerBytes } = found;
-    if (answerBytes > MAX_MULTI_READ_BYTES)
-      return this.#refuse(connection, "the answer to its multiRead is longer than 16 MiB", answerBytes);
+    if (answerBytes > this.#maxListBytes) {
+      this.#options.refused(connection, "the answer to its multiRead is too long (zoetrope.maxListBytes)", answerBytes);
+      // What Java's client makes of an answer that is too long for it. Pulsar then repeats the reads one by one.
+      return ErrorCode.CONNECTIONLOSS;
+    }
     writer.expect(answerBytes);
     for (let i = 0; i < nodes.length; i++) this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
     writeMultiEnd(writer);
@@ -348,8 +345,8 @@ export class Reads {
 
   #checkOrRemoveWatches(connection: ClientConnection, op: number): number {
     const path = this.#reader.ustring();
-    const selection = selectionOf(this.#reader.int());
-    if (path === null || selection === null) return ErrorCode.MARSHALLINGERROR;
+    const selection = SELECTIONS[this.#reader.int()];
+    if (path === null || selection === undefined) return ErrorCode.MARSHALLINGERROR;
     const watches = this.#watches;
     const found =
       op === OpCode.checkWatches
@@ -403,18 +400,13 @@ function hasNul(bytes: Buffer, start: number, end: number): boolean {
   return false;
 }
 
-function selectionOf(type: number): WatchSelection | null {
-  switch (type) {
-    case WatcherType.children:
-      return "child";
-    case WatcherType.data:
-      return "data";
-    case WatcherType.any:
-      return "any";
-    default:
-      return null;
-  }
-}
+const SELECTIONS: Readonly<Record<number, WatchSelection>> = {
+  [WatcherType.children]: "child",
+  [WatcherType.data]: "data",
+  [WatcherType.any]: "any",
+  [WatcherType.persistent]: "persistent",
+  [WatcherType.persistentRecursive]: "persistentRecursive",
+};
 
 /**
  * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its length. The list, which

@@ -124,15 +124,14 @@ describe("a persistent watch", () => {
 });
 
 describe("checkWatches and removeWatches", () => {
-  test("select by table, whatever the mode", () => {
+  test("removing a standard watch leaves the persistent ones", () => {
     const { watches, take } = table();
-    watches.add(ann, "/a", "persistent");
-    for (const selection of ["data", "child", "any"] as const) expect(watches.has(ann, "/a", selection)).toBe(true);
+    for (const kind of ["data", "persistent", "persistentRecursive"] as const) watches.add(ann, "/a", kind);
     expect(watches.remove(ann, "/a", "data")).toBe(true);
-    expect(watches.has(ann, "/a", "data")).toBe(false);
-    watches.nodeDataChanged("/a", ZXID);
+    for (const selection of ["data", "child"] as const) expect(watches.remove(ann, "/a", selection)).toBe(false);
+    expect(watches.remove(ann, "/a", "persistent")).toBe(true);
     watches.nodeCreated("/a/b", ZXID);
-    expect(take()).toEqual(["ann: childrenChanged /a"]);
+    expect(take()).toEqual(["ann: created /a/b"]);
   });
 
   test("do not affect other connections and paths", () => {
@@ -184,6 +183,8 @@ test("the operator sees paths, watchers and counts of data watches", () => {
   expect(watches.watchCount).toBe(4);
 });
 
+const ENTRIES = { data: ["d"], child: ["c"], persistent: ["pd", "pc"], persistentRecursive: ["rd"] };
+
 /** A simple reference implementation: a set of registrations. */
 class PlainWatches {
   readonly registered = new Map<string, Set<string>>();
@@ -196,14 +197,12 @@ class PlainWatches {
   }
 
   add(watcher: Connection, path: string, kind: WatchKind): void {
-    const bits = { data: ["d"], child: ["c"], persistent: ["pd", "pc"], persistentRecursive: ["rd", "rc"] }[kind];
-    for (const bit of bits) this.key(watcher, path).add(bit);
+    for (const bit of ENTRIES[kind]) this.key(watcher, path).add(bit);
   }
 
   remove(watcher: Connection, path: string, selection: WatchSelection): boolean {
     const known = this.key(watcher, path);
-    const last = { data: "d", child: "c", any: "" }[selection];
-    const gone = [...known].filter((bit) => bit.endsWith(last));
+    const gone = [...known].filter((bit) => selection === "any" || ENTRIES[selection].includes(bit));
     for (const bit of gone) known.delete(bit);
     return gone.length > 0;
   }
@@ -216,12 +215,8 @@ class PlainWatches {
     const told: string[] = [];
     for (const watcher of watchers) {
       const own = this.key(watcher, path);
-      const here = { deleted: ["d", "c", "pd", "pc", "rd", "rc"], childrenChanged: ["c", "pc"] }[type] ?? [
-        "d",
-        "pd",
-        "rd",
-      ];
-      const above = { deleted: ["rd", "rc"], childrenChanged: [] as string[] }[type] ?? ["rd"];
+      const here = { deleted: ["d", "c", "pd", "pc", "rd"], childrenChanged: ["c", "pc"] }[type] ?? ["d", "pd", "rd"];
+      const above = type === "childrenChanged" ? [] : ["rd"];
       const hears = here.some((bit) => own.has(bit));
       const hearsAbove = ancestors(path).some((other) => above.some((bit) => this.key(watcher, other).has(bit)));
       if (hears || hearsAbove) told.push(`${watcher.name}: ${type} ${path}`);
@@ -249,7 +244,7 @@ test("the table behaves like a simple set of registrations", () => {
   const watcher = fc.constantFrom(...connections);
   const path = fc.constantFrom("/", "/a", "/b", "/a/a", "/a/b", "/a/a/a");
   const kind = fc.constantFrom<WatchKind[]>("data", "child", "persistent", "persistentRecursive");
-  const selection = fc.constantFrom<WatchSelection[]>("data", "child", "any");
+  const selection = fc.constantFrom<WatchSelection[]>("data", "child", "persistent", "persistentRecursive", "any");
   const type = fc.constantFrom(EventType.created, EventType.deleted, EventType.dataChanged, EventType.childrenChanged);
   const step = fc.oneof(
     { weight: 5, arbitrary: fc.record({ do: fc.constant("add" as const), watcher, path, kind }) },

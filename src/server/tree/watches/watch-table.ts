@@ -3,9 +3,7 @@
  * of integers in two lists, one per path and one per watcher. An event costs time only for the watchers it reaches, a
  * closing connection only for its own registrations, and watches need no JavaScript objects.
  *
- * Deviation from 3.8: there, a standard watch replaces a persistent one of the same connection and path, which is then
- * lost after one event (ZOOKEEPER-4466). Here they coexist, as from 3.9 on. Removal selects by table, whatever the
- * mode, as in 3.8.
+ * As from 3.9 on, the kinds of watches of one connection on one path are independent of each other (ZOOKEEPER-4466, -4471).
  */
 
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -25,8 +23,8 @@ export interface WatchTriggers {
 /** `data`: set by getData and exists. `child`: set by getChildren. The others: set by addWatch. */
 export type WatchKind = "data" | "child" | "persistent" | "persistentRecursive";
 
-/** The table that a check or a removal refers to (WatcherType). */
-export type WatchSelection = "data" | "child" | "any";
+/** The watches that a check or a removal refers to (WatcherType). */
+export type WatchSelection = WatchKind | "any";
 
 /**
  * Called while a txn is applied, once for each event, with everybody who is to receive it. Must not apply another txn, but
@@ -34,27 +32,20 @@ export type WatchSelection = "data" | "child" | "any";
  */
 export type WatchSink<W> = (watchers: readonly W[], type: EventType, path: string, zxid: Zxid) => void;
 
-/** Bits of a registration: one per table and mode. Standard watches are removed after one event. */
+/** Bits of a registration: one per kind. Standard watches are removed after one event. */
 const DATA = 1;
 const CHILD = 2;
-const PERSISTENT_DATA = 4;
-const PERSISTENT_CHILD = 8;
-const RECURSIVE_DATA = 16;
-const RECURSIVE_CHILD = 32;
-const DATA_TABLE = DATA | PERSISTENT_DATA | RECURSIVE_DATA;
-const CHILD_TABLE = CHILD | PERSISTENT_CHILD | RECURSIVE_CHILD;
-const RECURSIVE = RECURSIVE_DATA | RECURSIVE_CHILD;
+const PERSISTENT = 4;
+const RECURSIVE = 8;
+/** The kinds that Apache keeps in each of its two tables. */
+const DATA_TABLE = DATA | PERSISTENT | RECURSIVE;
+const CHILD_TABLE = CHILD | PERSISTENT;
 
-const BITS_OF_KIND: Readonly<Record<WatchKind, number>> = {
+const BITS: Readonly<Record<WatchSelection, number>> = {
   data: DATA,
   child: CHILD,
-  persistent: PERSISTENT_DATA | PERSISTENT_CHILD,
+  persistent: PERSISTENT,
   persistentRecursive: RECURSIVE,
-};
-
-const BITS_OF_SELECTION: Readonly<Record<WatchSelection, number>> = {
-  data: DATA_TABLE,
-  child: CHILD_TABLE,
   any: DATA_TABLE | CHILD_TABLE,
 };
 
@@ -92,7 +83,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
     // Registrations must not be added faster than old ones are removed.
     if (this.#leaving.size > 0) this.#removalsLeft += weightOf(path);
     const record = this.#records.ensure(watcher, path);
-    this.#setBits(record, this.#records.bits(record) | BITS_OF_KIND[kind]);
+    this.#setBits(record, this.#records.bits(record) | BITS[kind]);
   }
 
   /** Memory in bytes used by the watches of this watcher. */
@@ -103,14 +94,14 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** checkWatches. */
   has(watcher: W, path: string, selection: WatchSelection): boolean {
     const record = this.#records.find(watcher, path);
-    return record !== 0 && (this.#records.bits(record) & BITS_OF_SELECTION[selection]) !== 0;
+    return record !== 0 && (this.#records.bits(record) & BITS[selection]) !== 0;
   }
 
   /** removeWatches; returns false if there was no such watch (NOWATCHER). */
   remove(watcher: W, path: string, selection: WatchSelection): boolean {
     if (!this.has(watcher, path, selection)) return false;
     const record = this.#records.find(watcher, path);
-    this.#setBits(record, this.#records.bits(record) & ~BITS_OF_SELECTION[selection]);
+    this.#setBits(record, this.#records.bits(record) & ~BITS[selection]);
     return true;
   }
 
@@ -159,9 +150,8 @@ export class WatchTable<W extends object> implements WatchTriggers {
     records.startGathering();
     this.#gather(path, reachedBy(type), type);
     if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
-      const mask = type === EventType.deleted ? RECURSIVE : RECURSIVE_DATA;
       for (const above of this.#recursive.prefixesOf(path))
-        if (above === "/" || path[above.length] === "/") this.#gather(above, mask, type);
+        if (above === "/" || path[above.length] === "/") this.#gather(above, RECURSIVE, type);
     }
     const reached = this.#reached;
     if (reached.length === 0) return;
@@ -269,7 +259,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
  */
 function reachedBy(type: EventType): number {
   if (type === EventType.deleted) return DATA_TABLE | CHILD_TABLE;
-  return type === EventType.childrenChanged ? CHILD | PERSISTENT_CHILD : DATA_TABLE;
+  return type === EventType.childrenChanged ? CHILD_TABLE : DATA_TABLE;
 }
 
 /** Bits of the standard watches that an event removes. */
