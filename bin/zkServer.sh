@@ -17,15 +17,9 @@ echo "Using config: $ZOOCFG" >&2
 # The value of a key: the last line of it.
 setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1; }
 
-# JVM flags may set properties; everything else in them is for a JVM.
-properties() {
-  local flag
-  for flag in $JVMFLAGS $SERVER_JVMFLAGS; do
-    case "$flag" in -Dzookeeper.* | -Dznode.* | -Dreadonlymode.enabled=* | -Djute.maxbuffer=* | -Djava.security.auth.login.config=* | -Djava.security.krb5.conf=*) printf '%s\n' "$flag" ;; esac
-  done
-}
-mapfile -t PROPERTIES < <(properties)
-COMMAND=("$ZOETROPE" server "${PROPERTIES[@]}" "$ZOOCFG")
+# The server takes its properties from these, and reports what is only for a JVM.
+export JVMFLAGS SERVER_JVMFLAGS ZOO_DATADIR_AUTOCREATE_DISABLE JMXPORT ZOOMAIN ZOO_LOG4J_PROP
+COMMAND=("$ZOETROPE" server "$ZOOCFG")
 export NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_SERVER_HEAP")"
 
 DATADIR="$(setting dataDir)"
@@ -121,6 +115,6 @@ case "$1" in
     ;;
   status) status ;;
   version) exec "$ZOETROPE" version ;;
-  print-cmd) echo "${COMMAND[*]}" ;;
+  print-cmd) echo "JVMFLAGS='$JVMFLAGS' SERVER_JVMFLAGS='$SERVER_JVMFLAGS' ${COMMAND[*]}" ;;
   *) echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd} [<conf-file>]" >&2 ;;
 esac

@@ -1,11 +1,15 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
+import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { startFailure } from "../host/config/load-config.ts";
 import { processReportLog } from "../host/logging/report-log.ts";
 import { startServer } from "../host/start-server.ts";
-import { systemProperties } from "../server/config/properties.ts";
 import { commandLine, runnable } from "./command-line.ts";
 
-const command = commandLine("zoetrope server", "Runs one server in the foreground.")
+const command = commandLine(
+  "zoetrope server",
+  `Runs one server in the foreground. Like Apache's scripts, it also takes -D flags from JVMFLAGS and SERVER_JVMFLAGS, which
+  zookeeper-env.sh and java.env beside the configuration may set.`,
+)
   .argument("<config>", "its zoo.cfg")
   .option(
     "-D <key=value>",
@@ -19,10 +23,12 @@ export const serverCommand = runnable(command, (file, { D = [] }) => serve(file,
  * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it could not start or
  * its disk failed, 2 for violated assertions.
  */
-async function serve(file: string, properties: readonly string[]): Promise<number> {
+async function serve(file: string, given: readonly string[]): Promise<number> {
   const report = processReportLog();
   try {
-    const server = await startServer(file, report, systemProperties(properties));
+    const { properties, warnings } = jvmFlagsFor(file, given);
+    for (const message of warnings) report({ level: "warn", message });
+    const server = await startServer(file, report, properties);
     const stop = (reason: string): void => {
       report({ level: "info", message: "the server stops", data: { reason } });
       server.stop();

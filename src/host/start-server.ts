@@ -5,6 +5,7 @@ import { type RunningServer, runServer } from "./server-host.ts";
 
 export type { Report, Reporter } from "../common/io/environment.ts";
 export { ConfigError } from "../server/config/config.ts";
+export type { AuthProvider } from "../server/config/security/auth-providers.ts";
 export { StartError } from "./config/load-config.ts";
 export type { RunningServer } from "./server-host.ts";
 

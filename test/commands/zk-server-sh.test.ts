@@ -43,9 +43,14 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
   expect(() => process.kill(Number(other.pid), 0)).not.toThrow();
 });
 
-test("properties for the server are taken from the flags for a JVM", async () => {
-  const properties = "-Dzookeeper.snapCount=7 -Djava.security.krb5.conf=/etc/other.conf";
-  const env = { ZOOCFGDIR: tmpdir(), SERVER_JVMFLAGS: `-Xmx1g ${properties} -Dcom.sun.management.jmxremote` };
-  const { stdout } = await execa(inCheckout("bin/zkServer.sh"), ["print-cmd"], { env, reject: false });
-  expect(stdout).toContain(`server ${properties} ${tmpdir()}/zoo.cfg`);
+test("the server gets the flags for a JVM, also from a java.env that does not export them", async () => {
+  const root = mkdtempSync(join(tmpdir(), "zoetrope-zk-server-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, "conf"));
+  writeFileSync(join(root, "conf", "java.env"), 'SERVER_JVMFLAGS="-Xmx1g -Dzookeeper.datadir.autocreate=false"');
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data`);
+  const args = ["--config", join(root, "conf"), "start-foreground", join(root, "zoo.cfg")];
+  const { stdout } = await execa(inCheckout("bin/zkServer.sh"), args, { reject: false, timeout: 30_000 });
+  expect(stdout).toContain("have no effect: -Xmx1g");
+  expect(stdout).toContain(`Cannot use ${root}/data/version-2 (dataDir): there is no such file`);
 });

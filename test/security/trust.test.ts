@@ -249,6 +249,15 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     },
   );
 
+  test.each(["a voter", "a learner"] as const)(
+    "%s that calls an address accepts a name if reverse DNS confirms it",
+    async (who) => {
+      expect(await CALLERS[who]({}, peer("named"))).toBe(true);
+      expect(await CALLERS[who]({}, peer("member"))).toBe(false);
+      expect(await CALLERS[who]({ allowReverseDnsLookup: "false" }, peer("named"))).toBe(false);
+    },
+  );
+
   test.each(Object.entries(CLIENT_PORTS))("%s obeys clientAuth and clientHostnameVerification", async (_, admits) => {
     expect(await admits({ clientAuth: "want" }, {})).toBe(true);
     expect(await admits({ clientAuth: "want" }, peer("sibling"))).toBe(false);

@@ -56,8 +56,11 @@ export function readClientConfiguration(
       if (!take({ file, line }, key, value)) throw new ConfigError({ file, line }, key, "…", "a setting of a client");
   const source = file === null ? COMMAND_LINE : { file, line: null };
   checkRevocation(settings, (key, expected) => new ConfigError(source, key, null, expected));
-  const sasl = settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section);
-  return { ...(secure ? { tls: tlsOptions(settings) } : {}), ...(sasl === undefined ? {} : { sasl }) };
+  const sasl = settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section, properties);
+  // JVMFLAGS often name a file that is only meant for the server.
+  if (sasl === null && file !== null)
+    throw new StartError("NO_LOGIN", `${settings.jaasFile} has no section ${section} with username and password.`);
+  return { ...(secure ? { tls: tlsOptions(settings) } : {}), ...(sasl ? { sasl } : {}) };
 }
 
 function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
@@ -79,12 +82,15 @@ function trustedByDefault(): string[] {
   return extra === "" ? [...rootCertificates] : [...rootCertificates, read(extra)];
 }
 
-function credentialsIn(file: string, section: string): { username: string; password: string } {
-  const [module] = parseJaasFile(read(file)).get(section) ?? [];
+function credentialsIn(
+  file: string,
+  section: string,
+  properties: ReadonlyMap<string, string>,
+): { username: string; password: string } | null {
+  const [module] = parseJaasFile(read(file), properties).get(section) ?? [];
   const username = module?.options.get("username");
   const password = module?.options.get("password");
-  if (username !== undefined && password !== undefined) return { username, password };
-  throw new StartError("NO_LOGIN", `${file} has no section ${section} with username and password.`);
+  return username === undefined || password === undefined ? null : { username, password };
 }
 
 function read(file: string): string {

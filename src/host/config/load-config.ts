@@ -3,7 +3,8 @@
  * sentence.
  */
 import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { createRequire } from "node:module";
+import { dirname, join, resolve } from "node:path";
 import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../../server/config/config.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere } from "../disk/files.ts";
@@ -15,13 +16,17 @@ export { StartError } from "../start-error.ts";
  * @param properties Java system properties; the file has precedence
  * @throws ConfigError for wrong settings, StartError for files that cannot be read
  */
-export function loadConfig(file: string, properties: ReadonlyMap<string, string> = new Map()): ParsedConfig {
-  const parsed = parseConfig(readText(file, "configuration"), file, readText, properties);
+export function loadConfig(
+  file: string,
+  properties: ReadonlyMap<string, string> = new Map(),
+  text = readText(file, "configuration"),
+): ParsedConfig {
+  const parsed = parseConfig(text, file, readText, properties, loadModule);
   if (parsed.config.standalone) return parsed;
   return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
 }
 
-function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
+export function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
   try {
     return readFileSync(file, encoding);
   } catch (error) {
@@ -29,18 +34,32 @@ function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf
   }
 }
 
+function loadModule(file: string): unknown {
+  try {
+    const loaded = createRequire(import.meta.url)(resolve(file));
+    return loaded?.default ?? loaded;
+  } catch (error) {
+    const [why] = String((error as Error)?.message ?? error).split("\n");
+    throw new StartError("BAD_MODULE", `Cannot load the authProvider ${file}: ${why}.`, { cause: error });
+  }
+}
+
 /**
- * Creates `version-2` below dataDir and dataLogDir if necessary. @throws StartError if one of them cannot be read and
+ * Creates `version-2` below dataDir and dataLogDir if necessary, unless `datadir.autocreate=false` is set. @throws StartError if one of them cannot be read and
  * written
  */
-export function prepareDirectories(config: { readonly dataDir: string; readonly dataLogDir: string }): void {
+export function prepareDirectories(config: {
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+  readonly createsDirectories?: boolean;
+}): void {
   for (const [key, directory] of [
     ["dataDir", config.dataDir],
     ["dataLogDir", config.dataLogDir],
   ] as const) {
     const versioned = join(directory, "version-2");
     try {
-      makeDirectory(versioned, SERVER_MODES.directory);
+      if (config.createsDirectories !== false) makeDirectory(versioned, SERVER_MODES.directory);
       accessSync(versioned, constants.R_OK | constants.W_OK | constants.X_OK);
     } catch (error) {
       throw new StartError(codeOf(error), `Cannot use ${versioned} (${key}): ${reason(error)}.`, { cause: error });

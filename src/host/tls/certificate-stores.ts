@@ -1,8 +1,10 @@
 /** Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's TLS. */
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
+import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
+import { identityInJks, isJks, trustedInJks } from "./jks.ts";
 import { identityInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
 
 export interface Certificates {
@@ -14,7 +16,6 @@ export interface Certificates {
 /** Prefix of the settings in messages. */
 export type TlsPrefix = "ssl." | "ssl.quorum.";
 
-const JKS_MAGIC = 0xfeedfeed;
 /** First byte of a PKCS#12 store. */
 const DER_SEQUENCE = 0x30;
 const OWN_CERTIFICATE = /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----/;
@@ -51,13 +52,14 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
   if (keyStoreLocation !== null) {
     const key = `${prefix}keyStore.location`;
     const bytes = read(keyStoreLocation, key);
-    refuseJks(bytes, keyStoreLocation, key);
     const lacks = whatKeyStoreLacks(bytes);
     if (lacks !== null) throw unusable(keyStoreLocation, key, lacks);
     // OpenSSL finds both the private key and the certificate chain in the same text.
     const identity = isPem(bytes)
       ? { key: bytes, cert: bytes }
-      : inPkcs12(() => identityInPkcs12(bytes, passphrase ?? ""), keyStoreLocation, key);
+      : inStore(bytes, keyStoreLocation, key, () =>
+          (isJks(bytes) ? identityInJks : identityInPkcs12)(bytes, passphrase ?? ""),
+        );
     if (identity === null) throw unusable(keyStoreLocation, key, "it has no private key");
     Object.assign(options, identity);
   }
@@ -65,10 +67,9 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
   if (trustStoreLocation !== null) {
     const key = `${prefix}trustStore.location`;
     const bytes = read(trustStoreLocation, key);
-    refuseJks(bytes, trustStoreLocation, key);
     const passwordKey = `${prefix}trustStore.passwordPath`;
     const secret = password(settings.trustStorePassword, settings.trustStorePasswordPath, passwordKey) ?? "";
-    options.ca = trusted(bytes, secret, trustStoreLocation, key);
+    options.ca = trusted(bytes, secret, trustStoreLocation, key).map(withoutExpiry);
     lists.push(...(bytes.toString("latin1").match(REVOCATION_LIST) ?? []));
   }
   if (settings.crl) {
@@ -99,7 +100,7 @@ function isPem(bytes: Buffer): boolean {
 
 /** Checked here because OpenSSL's messages name neither the file nor what is missing. */
 function whatKeyStoreLacks(bytes: Buffer): string | null {
-  if (!isPem(bytes)) return bytes[0] === DER_SEQUENCE ? null : "it is neither PEM nor PKCS#12";
+  if (!isPem(bytes)) return bytes[0] === DER_SEQUENCE || isJks(bytes) ? null : "it is neither PEM, PKCS#12 nor JKS";
   const text = bytes.toString("latin1");
   if (!PRIVATE_KEY.test(text)) return "it has no private key; append the key to the certificate, in the same file";
   return OWN_CERTIFICATE.test(text) ? null : "it has no certificate, only a private key";
@@ -108,15 +109,17 @@ function whatKeyStoreLacks(bytes: Buffer): string | null {
 function trusted(bytes: Buffer, password: string, file: string, key: string): string[] {
   const certificates = isPem(bytes)
     ? (bytes.toString("latin1").match(CERTIFICATE) ?? [])
-    : inPkcs12(() => trustedInPkcs12(bytes, password), file, key);
+    : inStore(bytes, file, key, () => (isJks(bytes) ? trustedInJks : trustedInPkcs12)(bytes, password));
   if (certificates.length === 0) throw unusable(file, key, "it holds no certificate");
   return certificates;
 }
 
-function inPkcs12<T>(read: () => T, file: string, key: string): T {
+function inStore<T>(bytes: Buffer, file: string, key: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
+    if (isJks(bytes))
+      throw unusable(file, key, "the password of the store or of its key is wrong, or it is damaged", error);
     const why =
       error instanceof OldEncryptionError
         ? `it is encrypted with ${error.message}; convert it`
@@ -125,11 +128,25 @@ function inPkcs12<T>(read: () => T, file: string, key: string): T {
   }
 }
 
-/** Java's old proprietary format, whose encryption other software does not support. */
-function refuseJks(bytes: Buffer, file: string, key: string): void {
-  if (bytes.length < 4 || bytes.readUInt32BE(0) !== JKS_MAGIC) return;
-  const command = `keytool -importkeystore -srckeystore ${file} -destkeystore ${file.replace(/\.jks$/, "")}.p12 -deststoretype PKCS12`;
-  throw unusable(file, key, `it is a JKS store; convert it: ${command}`);
+/**
+ * Java does not look at the dates of a trusted authority, and OpenSSL does. But OpenSSL does not check its signature, so
+ * a copy with a later date can stand for it. A peer's own certificate still expires: it no longer equals that copy.
+ */
+function withoutExpiry(pem: string): string {
+  const { X509Certificate } = process.getBuiltinModule("node:crypto");
+  try {
+    const { raw, validTo } = new X509Certificate(pem);
+    if (Date.parse(validTo) > Date.now()) return pem;
+    const copy = Buffer.from(raw);
+    // The algorithm and the issuer come before the validity (RFC 5280, 4.1).
+    const validity = derChildren(derChild(readDer(copy), 0)).filter(({ tag }) => tag === DerTag.sequence)[2]!;
+    const { tag, content } = derChild(validity, 1);
+    content.write(tag === DerTag.generalizedTime ? "20491231235959Z" : "491231235959Z");
+    return new X509Certificate(copy).toString();
+  } catch {
+    // OpenSSL ignores what it cannot read.
+    return pem;
+  }
 }
 
 function unusable(file: string, key: string, why: string, cause?: unknown): StartError {

@@ -2,6 +2,8 @@
  * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a key, and it trusts
  * every authority in a key store.
  */
+import { createRequire } from "node:module";
+import type * as Forge from "node-forge";
 import { DerError, DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "../../server/auth/der.ts";
 
 const Oid = {
@@ -12,6 +14,7 @@ const Oid = {
   certificateBag: "1.2.840.113549.1.12.10.1.3",
   pbes2: "1.2.840.113549.1.5.13",
   tripleDes: "1.2.840.113549.1.12.1.3",
+  rc2With40Bits: "1.2.840.113549.1.12.1.6",
   /** The attribute of keytool's `trustedCertEntry`. */
   trustedByJava: "2.16.840.1.113894.746875.1.1",
 } as const;
@@ -31,7 +34,7 @@ const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]
   "2.16.840.1.101.3.4.1.42": ["aes-256-cbc", 32],
 };
 
-/** The file is encrypted with an algorithm that Node does not support, such as RC2, Java's default up to version 8. */
+/** The file is encrypted with an algorithm that is not supported, such as RC4. */
 export class OldEncryptionError extends Error {
   override readonly name = "OldEncryptionError";
 }
@@ -57,8 +60,7 @@ export function identityInPkcs12(file: Buffer, password: string): { key: string;
   const bags = bagsIn(file, password);
   const keyBag = bags.find((bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag);
   if (keyBag === undefined) return null;
-  // OpenSSL checks the file's MAC.
-  process.getBuiltinModule("node:tls").createSecureContext({ pfx: file, passphrase: password, ca: [] });
+  checkMac(file, password);
   const { content } = derChild(keyBag, 1, DerTag.context0);
   const key = createPrivateKey({ key: content, format: "der", type: "pkcs8", passphrase: password });
   const certificates = bags.flatMap(certificateIn);
@@ -67,6 +69,15 @@ export function identityInPkcs12(file: Buffer, password: string): { key: string;
     key: key.export({ format: "pem", type: "pkcs8" }).toString(),
     cert: [...new Set([...own, ...certificates])].join(""),
   };
+}
+
+/** OpenSSL does that first, and may then fail because it lacks RC2. */
+function checkMac(file: Buffer, password: string): void {
+  try {
+    process.getBuiltinModule("node:tls").createSecureContext({ pfx: file, passphrase: password, ca: [] });
+  } catch (error) {
+    if (/mac verify/i.test((error as Error).message)) throw error;
+  }
 }
 
 function bagsIn(file: Buffer, password: string): DerValue[] {
@@ -95,13 +106,15 @@ function contentsOf(safe: DerValue, password: string): Buffer {
   if (type !== Oid.encryptedData) throw new DerError(`Contents of type ${type} are not understood.`);
   const encrypted = derChild(derChild(derChild(safe, 1, DerTag.context0), 0), 1);
   const algorithm = derChild(encrypted, 1);
+  const { content } = derChild(encrypted, 2);
+  if (typeOf(algorithm) === Oid.rc2With40Bits) return decryptRc2(content, derivedKey(algorithm, password));
   const decipher = typeOf(algorithm) === Oid.tripleDes ? tripleDes(algorithm, password) : pbes2(algorithm, password);
-  return Buffer.concat([decipher.update(derChild(encrypted, 2).content), decipher.final()]);
+  return Buffer.concat([decipher.update(content), decipher.final()]);
 }
 
 /** PBES2 with PBKDF2 (RFC 8018). */
 function pbes2(algorithm: DerValue, password: string) {
-  if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("RC2 or another old cipher");
+  if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("an old cipher");
   const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
   const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [DerValue, DerValue, ...DerValue[]];
   const pseudoRandom = options.find(({ tag }) => tag === DerTag.sequence);
@@ -117,9 +130,26 @@ function pbes2(algorithm: DerValue, password: string) {
 
 const SHA1_BLOCK_BYTES = 64;
 
-/** pbeWithSHAAnd3-KeyTripleDES-CBC, with the key derivation of RFC 7292, appendix B.2. */
+/** pbeWithSHAAnd3-KeyTripleDES-CBC. */
 function tripleDes(algorithm: DerValue, password: string) {
-  const { createDecipheriv, createHash } = process.getBuiltinModule("node:crypto");
+  const { key, iv } = derivedKey(algorithm, password);
+  return process.getBuiltinModule("node:crypto").createDecipheriv("des-ede3-cbc", key, iv);
+}
+
+/** pbeWithSHAAnd40BitRC2-CBC, with which Java 8 and OpenSSL 1 encrypt certificates. Node has no RC2. */
+function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): Buffer {
+  const require = createRequire(import.meta.url);
+  const { rc2, util }: typeof Forge = require("node-forge");
+  const cipher = rc2.createDecryptionCipher(key.toString("latin1", 0, 5), 40);
+  cipher.start(iv.toString("latin1"));
+  cipher.update(util.createBuffer(content.toString("latin1")));
+  if (!cipher.finish()) throw new Error("The padding is wrong.");
+  return Buffer.from(cipher.output.getBytes(), "latin1");
+}
+
+/** The key derivation of RFC 7292, appendix B.2. A shorter key is the beginning of this one of 24 bytes. */
+function derivedKey(algorithm: DerValue, password: string): { key: Buffer; iv: Buffer } {
+  const { createHash } = process.getBuiltinModule("node:crypto");
   const [salt, iterations] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
   const rounds = iterations.content.readUIntBE(0, iterations.content.length);
   const inBlocks = (bytes: Buffer) =>
@@ -138,7 +168,7 @@ function tripleDes(algorithm: DerValue, password: string) {
       sum += input[block + at]! + first[at % first.length]!;
       input[block + at] = sum & 0xff;
     }
-  return createDecipheriv("des-ede3-cbc", Buffer.concat([first, derive("key")], 24), iv);
+  return { key: Buffer.concat([first, derive("key")], 24), iv };
 }
 
 function certificateIn(bag: DerValue): string[] {

@@ -21,6 +21,9 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Time in ms after which a persistent error is reported again. */
 const REMIND_MS = 60_000;
 
+/** Apache ZooKeeper 3.9 does not check this between servers unless `fips-mode=false` is set. */
+const HOST_REMEDY = "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
+
 export interface TlsTransportOptions {
   readonly context: LiveContext;
   readonly settings: TlsSettings;
@@ -96,13 +99,25 @@ export class TlsTransport implements Transport {
       ...(isIP(host) === 0 ? { servername: host } : {}),
       // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
       rejectUnauthorized: true,
-      checkServerIdentity: (_, certificate) =>
-        settings.hostnameVerification ? certificateFits(certificate, [socket.remoteAddress ?? "", host]) : undefined,
+      // The name is checked below, where DNS can be asked.
+      checkServerIdentity: () => undefined,
     });
     socket.setNoDelay(true).on("error", closeOnError);
     socket.once("error", (error) => this.#failed(`${host}:${port}`, error));
-    socket.once("secureConnect", ready);
-    return socket.on("data", (chunk: Buffer) => take(socket, chunk));
+    // Nothing is sent before the check.
+    socket.cork();
+    socket.once("secureConnect", async () => {
+      const [certificate, address] = [socket.getPeerCertificate(), socket.remoteAddress ?? ""];
+      const misfit = settings.hostnameVerification ? certificateFits(certificate, [address, host]) : undefined;
+      const mayAsk = settings.allowReverseDnsLookup && isIP(host) !== 0;
+      if (misfit !== undefined && !(mayAsk && (await fitsNameOf(address, certificate, []))))
+        return void socket.destroy(new Error(`its certificate is refused: ${misfit.message}. ${HOST_REMEDY}`));
+      if (socket.destroyed) return;
+      socket.uncork();
+      ready();
+      socket.on("data", (chunk: Buffer) => take(socket, chunk));
+    });
+    return socket;
   }
 }
 

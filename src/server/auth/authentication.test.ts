@@ -11,6 +11,7 @@ function authentication(config: Partial<AuthConfig> = {}): Authentication {
     digestAlgorithm: "sha1",
     superDigest: null,
     ensembleNames: null,
+    authProviders: new Map(),
     saslUsers: null,
     kerberos: null,
     saslSuperUsers: [],

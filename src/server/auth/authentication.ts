@@ -3,6 +3,7 @@ import type { Cryptography, HashAlgorithm } from "../../common/io/cryptography.t
 import type { Environment } from "../../common/io/environment.ts";
 import type { RemoteAddress, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { CLIENT_LOGIN } from "../../common/protocol/digest-md5.ts";
+import type { AuthProvider } from "../config/security/auth-providers.ts";
 import type { KerberosLogin } from "../config/security/kerberos-login.ts";
 import type { AuthSettings } from "../config/settings.ts";
 import type { AuthExchange } from "./auth-exchange.ts";
@@ -35,6 +36,7 @@ export interface AuthConfig extends DigestConfig {
    * name is accepted; null: the scheme "ensemble" is disabled.
    */
   readonly ensembleNames: readonly string[] | null;
+  readonly authProviders: ReadonlyMap<string, AuthProvider>;
 }
 
 /**
@@ -97,7 +99,20 @@ export class Authentication {
       case "ensemble":
         return this.#isMeant(credentials.toString("utf8"));
       default:
-        return null;
+        return this.#askProvider(scheme, credentials, remote);
+    }
+  }
+
+  #askProvider(scheme: string, credentials: Buffer, { host }: RemoteAddress): readonly Id[] | null {
+    try {
+      // The bytes belong to a buffer that is reused.
+      const ids: unknown = this.#config.authProviders.get(scheme)?.authenticate(Buffer.from(credentials), { host });
+      // A rejection that nobody handles would end the process.
+      if (ids instanceof Promise) ids.catch(() => {});
+      const areValid = Array.isArray(ids) && ids.length > 0 && ids.every((id) => typeof id === "string" && id !== "");
+      return areValid ? ids.map((id) => ({ scheme, id })) : null;
+    } catch {
+      return null;
     }
   }
 

@@ -359,7 +359,10 @@ describe("incomplete protection prevents the start", () => {
     ["secureClientPort=2281", "ssl.keyStore.location is missing"],
     ["sslQuorum=true\nssl.quorum.keyStore.location=k.pem", "ssl.quorum.trustStore.location is missing"],
     ["enforce.auth.enabled=true", "enforce.auth.schemes is missing"],
-    ["enforce.auth.enabled=true\nenforce.auth.schemes=kerberos", "enforce.auth.schemes=kerberos is wrong"],
+    [
+      "enforce.auth.enabled=true\nenforce.auth.schemes=kerberos",
+      'an authProvider for "kerberos" in enforce.auth.schemes is missing',
+    ],
     ["admin.needClientAuth=true\nadmin.forceHttps=true", "ssl.quorum.trustStore.location is missing"],
     ["admin.needClientAuth=true\nssl.quorum.trustStore.location=t.pem", "admin.forceHttps=true is missing"],
     ["admin.serverAddress=127.0.0.1 # local", "admin.serverAddress=127.0.0.1 # local is wrong"],

@@ -12,6 +12,7 @@ import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
 import { DEFAULTS, isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
 import { type PropertyEntry, parseProperties, type ReadFile } from "./properties.ts";
+import { type AuthProvider, type LoadModule, loadAuthProviders } from "./security/auth-providers.ts";
 import {
   aclSchemes,
   checkTransports,
@@ -73,6 +74,8 @@ export interface ServerConfig
   readonly enforcedAuthSchemes: readonly string[];
   /** Schemes that ACLs may contain besides world and auth: those by which a client can be identified here. */
   readonly aclSchemes: readonly string[];
+  /** By scheme. */
+  readonly authProviders: ReadonlyMap<string, AuthProvider>;
 }
 
 export interface ParsedConfig {
@@ -91,6 +94,8 @@ class Draft {
   readonly settings: MutableSettings = { ...DEFAULTS };
   readonly serverLines = new ServerLines();
   readonly warnings: string[] = [];
+  /** Those of the command line, and each key of the file with `zookeeper.` before it, as in Apache's process. */
+  readonly properties = new Map<string, string>();
   readonly #lines = new Map<string, number>();
 
   constructor(file: string, text: string) {
@@ -111,26 +116,31 @@ class Draft {
     const place = { file: this.file, line };
     this.#repeated(place, key);
     if (this.serverLines.take(this.file, entry)) return;
+    this.properties.set(`zookeeper.${key}`, value);
     refuseUnsupportedProtection(place, key, value);
     const rule = ruleFor(key);
     if (rule === undefined) this.warnings.push(unknownKey(place, key, value));
     else this.#apply(rule, place, key, value);
   }
 
-  /**
-   * Java system properties from the command line. The file is read after them and has precedence; properties for the
-   * JVM are ignored.
-   */
+  /** Java system properties from the command line. The file is read after them and has precedence. */
   takeProperties(properties: ReadonlyMap<string, string>): void {
     const place = { file: "command line", line: null };
+    const others: string[] = [];
     for (const [name, value] of properties) {
       const rule = ruleFor(name);
+      this.properties.set(name, value);
       refuseUnsupportedProtection(place, name, value);
       if (rule !== undefined && (rule.property || name.startsWith("java."))) this.#apply(rule, place, name, value);
       else if (ruleFor(name.replace(/^zookeeper\./, "")) !== undefined)
         this.warnings.push(`${placeText(place)}: ${name} is ignored; this setting is read only from ${this.file}.`);
-      else if (name.startsWith("zookeeper.ssl.")) this.warnings.push(unknownKey(place, name, value));
+      else if (/^(zookeeper|znode|jute)\./.test(name)) this.warnings.push(unknownKey(place, name, value));
+      else if (!name.startsWith("user.")) others.push(name);
     }
+    if (others.length > 0)
+      this.warnings.push(
+        `${placeText(place)}: these properties have no effect, unless a JAAS file names them: ${others.join(", ")}.`,
+      );
   }
 
   #apply(rule: KeyRule, place: Place, key: string, value: string): void {
@@ -171,6 +181,9 @@ function repeated(place: Place, key: string, earlier: number | null): string {
 }
 
 function unknownKey(place: Place, key: string, value: string): string {
+  // Many guides recommend it.
+  if (key.endsWith("requireClientAuthScheme"))
+    return `${placeText(place)}: ${key} keeps nobody out, in Apache ZooKeeper either; sessionRequireClientSASLAuth=true does.`;
   // It may be a password that has slipped onto a line of its own.
   if (value === "" && !isApacheOnly(key)) return `${placeText(place)}: an unknown key without a value is ignored.`;
   return isApacheOnly(key)
@@ -178,7 +191,7 @@ function unknownKey(place: Place, key: string, value: string): string {
     : `${placeText(place)}: unknown key ${key} is ignored.`;
 }
 
-const noFiles: ReadFile = (file) => {
+const noFiles = (file: string): never => {
   throw new Error(`Nobody reads ${file}.`);
 };
 
@@ -191,6 +204,7 @@ export function parseConfig(
   file: string,
   readFile: ReadFile = noFiles,
   properties: ReadonlyMap<string, string> = new Map(),
+  loadModule: LoadModule = noFiles,
 ): ParsedConfig {
   const draft = new Draft(file, text);
   draft.takeProperties(properties);
@@ -214,7 +228,7 @@ export function parseConfig(
     }
   }
   checkConfiguration(draft);
-  return { config: complete(draft, readFile), warnings: draft.warnings };
+  return { config: complete(draft, readFile, loadModule), warnings: draft.warnings };
 }
 
 const MIN_SECRET_BYTES = 16;
@@ -271,7 +285,7 @@ function checkClientPort(file: string, server: ServerSpec, clientPort: number | 
   }
 }
 
-function complete(draft: Draft, readFile: ReadFile): ServerConfig {
+function complete(draft: Draft, readFile: ReadFile, loadModule: LoadModule): ServerConfig {
   const { file, settings, serverLines, warnings } = draft;
   const { dataDir } = settings;
   if (dataDir === null)
@@ -304,7 +318,9 @@ function complete(draft: Draft, readFile: ReadFile): ServerConfig {
   const syncEnabled = settings.syncEnabled || settings.reconfigEnabled || standalone;
   if (!settings.syncEnabled && settings.reconfigEnabled)
     warn("syncEnabled=false has no effect with reconfigEnabled=true, because an observer may get a vote at any time.");
-  const logins = readSaslLogins(settings, (key) => draft.place(key), readFile);
+  const logins = readSaslLogins(settings, (key) => draft.place(key), readFile, draft.properties);
+  const authProviders = loadAuthProviders(settings.authModules, loadModule);
+  const addedSchemes = [...authProviders.keys()];
   const initLimitTicks = settings.initLimitTicks ?? 10;
   const config: ServerConfig = {
     ...settings,
@@ -327,8 +343,9 @@ function complete(draft: Draft, readFile: ReadFile): ServerConfig {
     syncLimitTicks: settings.syncLimitTicks ?? 5,
     connectToLearnerMasterLimitTicks: settings.connectToLearnerMasterLimitTicks ?? initLimitTicks,
     sessionSecret: sessionSecret(draft, readFile),
-    aclSchemes: aclSchemes(settings, logins),
-    enforcedAuthSchemes: enforcedAuthSchemes(settings, logins, missing, warn),
+    authProviders,
+    aclSchemes: [...aclSchemes(settings, logins), ...addedSchemes],
+    enforcedAuthSchemes: enforcedAuthSchemes(settings, logins, addedSchemes, missing, warn),
     snapRetainCount: Math.max(settings.snapRetainCountSet, MIN_SNAP_RETAIN_COUNT),
   };
   return standalone && servers[0] !== undefined ? withClientAddress(config, servers[0], warnings) : config;

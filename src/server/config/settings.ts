@@ -64,6 +64,8 @@ export interface Settings
    * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a file `initialize`.
    */
   readonly autoCreate: boolean;
+  /** Whether missing data directories are created. */
+  readonly createsDirectories: boolean;
   /** Whether logs without any snapshot are replayed onto an empty tree, as after an upgrade from ZooKeeper 3.4. */
   readonly trustEmptySnapshot: boolean;
   /** 0 = no automatic purge. */
@@ -136,6 +138,8 @@ export interface AuthSettings {
   readonly superDigest: string | null;
   /** `ensembleAuthName`; null if neither it nor its provider is set. */
   readonly ensembleNames: readonly string[] | null;
+  /** JavaScript modules that `authProvider.*` names. */
+  readonly authModules: readonly string[];
   /** Certificate subject of the client that bypasses all ACLs; null: none. */
   readonly x509SuperUser: string | null;
   /** `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting `enforcedAuthSchemes`. */

@@ -46,6 +46,7 @@ export const CONFIG: ServingConfig = {
   kerberos: null,
   saslSuperUsers: [],
   aclSchemes: ["digest", "ip"],
+  authProviders: new Map(),
   x509SuperUser: null,
   enforcedAuthSchemes: [],
   allowSaslFailedClients: false,

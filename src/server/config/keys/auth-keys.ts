@@ -10,6 +10,7 @@ export const AUTH_DEFAULTS: AuthSettings = {
   digestAlgorithm: "sha1",
   superDigest: null,
   ensembleNames: null,
+  authModules: [],
   x509SuperUser: null,
   enforceAuth: false,
   enforceAuthSchemes: [],
@@ -30,15 +31,6 @@ export const AUTH_DEFAULTS: AuthSettings = {
   quorumServerRequiresSasl: false,
   quorumLearnerSection: "QuorumLearner",
   quorumServerSection: "QuorumServer",
-};
-
-const schemes: ValueKind<readonly string[]> = {
-  expected: "a comma separated list of digest, sasl, x509 and ip",
-  parse: (value) => {
-    const list = value.split(",").map((scheme) => scheme.trim());
-    return list.every((scheme) => ["digest", "sasl", "x509", "ip"].includes(scheme)) ? list : undefined;
-  },
-  instead: () => undefined,
 };
 
 /** Hash algorithms by their Java names. */
@@ -64,6 +56,17 @@ const names: ValueKind<readonly string[]> = {
   parse: (value) => value.split(",").map((name) => name.trim()),
 };
 
+/** A further `=` before it tells Java to read no other file. */
+const fileOrUrl: ValueKind<string> = {
+  expected: "a file, or a file: URL",
+  parse: (value) => {
+    const file = value.replace(/^=/, "");
+    if (!/^[a-z]{2,}:/.test(file)) return file === "" ? undefined : file;
+    const path = /^file:(?:\/\/(?:localhost)?(?=\/))?(.+)$/.exec(file)?.[1];
+    return path?.replace(/(%[0-7][0-9a-f])+/gi, decodeURIComponent);
+  },
+};
+
 const nameRules: ValueKind<NameRules | null> = {
   expected: "rules like RULE:[2:$1](zk.*)s/zk/admin/ and DEFAULT",
   parse: (value) => parseNameRules(value) ?? undefined,
@@ -76,10 +79,10 @@ export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["ensembleAuthName", key("ensembleNames", names, true)],
   ["X509AuthenticationProvider.superUser", key("x509SuperUser", text("the subject of a certificate"), true)],
   ["enforce.auth.enabled", strict(key("enforceAuth", flag, true), MEANS_OFF)],
-  ["enforce.auth.schemes", strict(key("enforceAuthSchemes", schemes, true))],
+  ["enforce.auth.schemes", strict(key("enforceAuthSchemes", names, true))],
   ["sessionRequireClientSASLAuth", strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF)],
   ["allowSaslFailedClients", key("allowSaslFailedClients", flag, true)],
-  ["java.security.auth.login.config", key("jaasFile", text("a file"))],
+  ["java.security.auth.login.config", strict(key("jaasFile", fileOrUrl))],
   ["sasl.serverconfig", key("saslServerSection", text("a section of the JAAS file"), true)],
   ["SASLAuthenticationProvider.superPassword", key("saslSuperPassword", { ...text("a password"), secret: true }, true)],
   // Not a key of Apache ZooKeeper, hence the prefix.
@@ -103,10 +106,14 @@ const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map((name) 
 /** `authProvider.<anything>`: all schemes except "ensemble" are available without it. */
 const authProvider: KeyRule = {
   field: "saslSuperUsers",
-  expected: `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}: other classes cannot be loaded, because there is no Java here`,
+  expected: `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}, or a JavaScript module (.js, .mjs, .cjs; see the guide "Secure"): other classes cannot be loaded, because there is no Java here`,
   property: true,
   secret: false,
   apply(settings, value) {
+    if (/\.[cm]?js$/.test(value)) {
+      settings.authModules = [...new Set([...settings.authModules, value])];
+      return "taken";
+    }
     if (value === ENSEMBLE_PROVIDER) settings.ensembleNames ??= [];
     return value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length)) ? "taken" : "wrong";
   },

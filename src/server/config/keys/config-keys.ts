@@ -61,6 +61,7 @@ export const DEFAULTS: Settings = {
   fsyncWarningThresholdMs: 1000,
   snapRetainCountSet: 3,
   autoCreate: true,
+  createsDirectories: true,
   trustEmptySnapshot: false,
   purgeIntervalHours: 0,
   fourLetterWordWhitelist: ["srvr"],
@@ -126,6 +127,7 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["fsync.warningthresholdms", key("fsyncWarningThresholdMs", integer(1, "ms"), true)],
   ["autopurge.snapRetainCount", key("snapRetainCountSet", integerFrom(0, "snapshots"))],
   ["db.autocreate", key("autoCreate", flag, true)],
+  ["datadir.autocreate", key("createsDirectories", flag, true)],
   ["snapshot.trust.empty", key("trustEmptySnapshot", flag, true)],
   ["autopurge.purgeInterval", key("purgeIntervalHours", integerFrom(0, "hours, 0 = never"))],
   ["4lw.commands.whitelist", key("fourLetterWordWhitelist", wordList, true)],
@@ -144,6 +146,8 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["zoetrope.traceFile", key("traceFile", text("a file"))],
 ]);
 
+export const KEY_NAMES: readonly string[] = [...KEYS.keys()];
+
 const PREFIX = "zookeeper.";
 
 export function ruleFor(name: string): KeyRule | undefined {
@@ -155,7 +159,7 @@ export function ruleFor(name: string): KeyRule | undefined {
 
 /** Keys of Apache ZooKeeper that have no effect here; the warning distinguishes them from unknown keys. */
 const APACHE_ONLY =
-  /^(zookeeper\.)?(ssl\.|sslQuorumReloadCertFiles$|client\.certReload$|fips-mode$|requestStale|quorum\.auth\.kerberos\.|quorum\.cnxn\.|oraclePath$|metricsProvider\.|snapshot\.|snapSizeLimitInKb$|txnLogSizeLimitInKb$|fastleader\.|nio\.|netty\.|maxResponseCacheSize$|maxGetChildrenResponseCacheSize$|serverCnxnFactory$|request_throttle|largeRequest|maxBatchSize$|flushDelay$|learner\.|leader\.|observer\.|observerMaster\.|jmx\.|tcpKeepAlive$|watchManagerName$|digest\.|minSessionTimeout$|kerberos\.|sasl|DigestAuthenticationProvider\.digestAlg$|preserveEphemerals|commitProcessor|closeSessionTxn\.enabled$|maxCommitsInBatch|serializeLastProcessedZxid)/;
+  /^(zookeeper\.)?(ssl\.|sslQuorumReloadCertFiles$|client\.certReload$|fips-mode$|requestStale|quorum\.auth\.kerberos\.|quorum\.cnxn\.|oraclePath$|metricsProvider\.|snapshot\.|snapSizeLimitInKb$|txnLogSizeLimitInKb$|fastleader\.|nio\.|netty\.|maxResponseCacheSize$|maxGetChildrenResponseCacheSize$|serverCnxnFactory$|request_throttle|largeRequest|maxBatchSize$|flushDelay$|learner\.|leader\.|observer\.|observerMaster\.|jmx\.|tcpKeepAlive$|watchManagerName$|digest\.|minSessionTimeout$|kerberos\.|sasl|DigestAuthenticationProvider\.digestAlg$|preserveEphemerals|commitProcessor|closeSessionTxn\.enabled$|maxCommitsInBatch|maxWriteQueuePollTime$|maxInProcessingDeadWatchers$|watcherClean|bitHashCacheSize$|request_stale_|enableEagerACLCheck$|follower\.|forward_learner_|messageTracker\.|pathStats\.|snapshotSizeFactor$|forceSnapshotSync$|quorumCnxnTimeoutMs$|clientTcpKeepAlive$|clientCnxnSocket$|client\.secure$|IPAuthenticationProvider\.|admin\.httpVersion$|audit\.impl\.class$|emulate353TTLNodes$|serializeLastProcessedZxid)/;
 
 export function isApacheOnly(name: string): boolean {
   return APACHE_ONLY.test(name);

@@ -72,7 +72,8 @@ function member<F extends keyof TlsSettings>(
     property: true,
     secret: kind.secret === true,
     apply: (settings, value) => {
-      const parsed = kind.parse(value);
+      // Templates write empty values for what is not set.
+      const parsed = value === "" ? TLS_DEFAULTS[side][field] : kind.parse(value);
       if (parsed === undefined) return "wrong";
       settings[side] = { ...settings[side], [field]: parsed };
       return "taken";

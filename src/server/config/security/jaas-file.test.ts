@@ -30,7 +30,7 @@ test.for([
   ["# users", "line 1: a quote is not closed, or a special character is outside of quotes"],
   ["A { };\nA { };", "line 2: there are two sections A"],
   // biome-ignore lint/suspicious/noTemplateCurlyInString: Java's syntax for a system property
-  ['A { x required a="${user.home}"; };', "line 1: ${…} is a Java system property"],
+  ['A { x required a="${user.home}"; };', "line 1: ${…} names a system property that is not set"],
 ] as const)("an error is reported with its line: %s", ([text, message]) => {
   expect(() => parseJaasFile(text)).toThrow(message);
 });

@@ -17,8 +17,15 @@ const FLAGS = new Set(["required", "requisite", "sufficient", "optional"]);
 
 type Token = { readonly text: string; readonly kind: "word" | "quoted" | "sign"; readonly line: number };
 
-/** Login modules by section. @throws JaasError with the line */
-export function parseJaasFile(text: string): ReadonlyMap<string, readonly LoginModule[]> {
+/**
+ * Login modules by section.
+ * @param properties the system properties that `${name}` in a value stands for
+ * @throws JaasError with the line
+ */
+export function parseJaasFile(
+  text: string,
+  properties: ReadonlyMap<string, string> = new Map(),
+): ReadonlyMap<string, readonly LoginModule[]> {
   const tokens = tokensOf(text);
   const sections = new Map<string, readonly LoginModule[]>();
   let at = 0;
@@ -45,7 +52,8 @@ export function parseJaasFile(text: string): ReadonlyMap<string, readonly LoginM
       while (!isSign(";")) {
         const key = word("an option, or ;");
         sign("=");
-        options.set(key, word("a value"));
+        const line = lineAt();
+        options.set(key, expanded(word("a value"), properties, line));
       }
       sign(";");
       modules.push({ name, options });
@@ -65,10 +73,11 @@ function described(token: Token | undefined): string {
 
 function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
-  const lexeme = /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/|"((?:[^"\\\n]|\\.)*)"|([\w.$-]+)|([{};=])|([\s\S])/gy;
+  const lexeme =
+    /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*')|([\w.$*\u00a1-\uffff-]+)|([{};=])|([\s\S])/gy;
   let line = 1;
   for (const [all, quoted, word, sign, wrong] of text.matchAll(lexeme)) {
-    if (quoted !== undefined) tokens.push({ text: unescaped(quoted, line), kind: "quoted", line });
+    if (quoted !== undefined) tokens.push({ text: unescaped(quoted.slice(1, -1)), kind: "quoted", line });
     else if (word !== undefined) tokens.push({ text: word, kind: "word", line });
     else if (sign !== undefined) tokens.push({ text: sign, kind: "sign", line });
     else if (wrong !== undefined)
@@ -78,9 +87,16 @@ function tokensOf(text: string): Token[] {
   return tokens;
 }
 
-function unescaped(text: string, line: number): string {
-  if (/\$\{[^}]*\}/.test(text))
-    throw new JaasError(`line ${line}: \${…} is a Java system property, and there is no Java process here`);
+/** sun.security.util.PropertyExpander. The message does not show the name, which may be a part of a password. */
+function expanded(text: string, properties: ReadonlyMap<string, string>, line: number): string {
+  return text.replace(/\$\{\{.*?\}\}|\$\{([^}]*)\}/g, (all, name: string | undefined) => {
+    const value = name === undefined ? all : name === "/" ? "/" : properties.get(name);
+    if (value !== undefined) return value;
+    throw new JaasError(`line ${line}: \${…} names a system property that is not set; set it with -DNAME=VALUE`);
+  });
+}
+
+function unescaped(text: string): string {
   return text.replace(/\\([0-3]?[0-7]{1,2}|.)/g, (_, escaped: string) => {
     if (/^[0-7]+$/.test(escaped)) return String.fromCharCode(Number.parseInt(escaped, 8));
     return { n: "\n", t: "\t", r: "\r", b: "\b", f: "\f" }[escaped] ?? escaped;

@@ -9,7 +9,7 @@ type Missing = (key: string, expected: string) => ConfigError;
 /** @throws ConfigError if a port would refuse every client, or would not protect anything */
 export function checkTransports(settings: Settings, missing: Missing, warn: (warning: string) => void): void {
   const { secureClientPort, clientPortUnification, clientTls, sslQuorum, portUnification, quorumTls } = settings;
-  const certificate = "a file with the server's certificate and private key (PEM or PKCS#12)";
+  const certificate = "a file with the server's certificate and private key (PEM, PKCS#12 or JKS)";
   if (secureClientPort !== null || clientPortUnification) {
     const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
     if (clientTls.keyStoreLocation === null)
@@ -60,6 +60,7 @@ function checkAdminCertificates(settings: Settings, missing: Missing, warn: (war
 export function enforcedAuthSchemes(
   settings: Settings,
   { saslUsers, kerberos }: SaslLogins,
+  added: readonly string[],
   missing: Missing,
   warn: (warning: string) => void,
 ): readonly string[] {
@@ -75,6 +76,9 @@ export function enforcedAuthSchemes(
       "enforce.auth.schemes",
       "the schemes that clients may log in by, because enforce.auth.enabled is set",
     );
+  const unknown = schemes.find((scheme) => !["digest", "sasl", "x509", "ip", ...added].includes(scheme));
+  if (unknown !== undefined)
+    throw missing(`an authProvider for "${unknown}" in enforce.auth.schemes`, "one, or only digest, sasl, x509 and ip");
   if (schemes.includes("sasl") && saslUsers === null && kerberos === null) {
     const file = settings.jaasFile ?? settings.saslUsersFile;
     if (file !== null)
@@ -111,8 +115,23 @@ const UNSUPPORTED: ReadonlyMap<string, readonly [asked: (value: string) => boole
   ["ssl.ocsp", [on, "revoked certificates would be accepted (ssl.crl=true checks revocation lists)"]],
   ["ssl.context.supplier.class", [named, CONTEXT]],
   ["ssl.quorum.context.supplier.class", [named, CONTEXT]],
-  ["ssl.authProvider", [(value) => value !== "x509", "certificates would be judged by their signatures alone"]],
+  [
+    "ssl.authProvider",
+    [(value) => named(value) && value !== "x509", "certificates would be judged by their signatures alone"],
+  ],
   ["ssl.quorum.ocsp", [on, "revoked certificates would be accepted (ssl.quorum.crl=true checks revocation lists)"]],
+  [
+    "com.sun.net.ssl.checkRevocation",
+    [on, "revoked certificates would be accepted (ssl.crl=true checks revocation lists)"],
+  ],
+  [
+    "audit.impl.class",
+    [
+      (value) => named(value) && !/\.(Slf4j|Log4j)AuditLogger$/.test(value),
+      "that class would get no audit events (see zoetrope.auditFile)",
+    ],
+  ],
+  ["emulate353TTLNodes", [on, "the TTL nodes of ZooKeeper 3.5.3 would be deleted as ephemeral ones"]],
   ["metricsProvider.httpsPort", [(value) => named(value) && value !== "-1", METRICS]],
   ["metricsProvider.ssl.need.client.auth", [on, METRICS]],
 ]);

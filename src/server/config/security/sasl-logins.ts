@@ -27,9 +27,14 @@ export interface QuorumAuth {
 type Sections = ReadonlyMap<string, readonly LoginModule[]>;
 
 /** @throws ConfigError, and errors of `readFile` */
-export function readSaslLogins(settings: Settings, place: (key: string) => Place, readFile: ReadFile): SaslLogins {
+export function readSaslLogins(
+  settings: Settings,
+  place: (key: string) => Place,
+  readFile: ReadFile,
+  properties: ReadonlyMap<string, string>,
+): SaslLogins {
   const { jaasFile, saslUsersFile, saslServerSection, saslSuperPassword } = settings;
-  const sections = jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"));
+  const sections = jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"), properties);
   const users = new Map<string, string>();
   let kerberos: KerberosLogin | null = null;
   for (const module of sections?.get(saslServerSection) ?? [])
@@ -45,9 +50,9 @@ export function readSaslLogins(settings: Settings, place: (key: string) => Place
   };
 }
 
-function sectionsIn(file: string, text: string): Sections {
+function sectionsIn(file: string, text: string, properties: ReadonlyMap<string, string>): Sections {
   try {
-    return parseJaasFile(text);
+    return parseJaasFile(text, properties);
   } catch (error) {
     if (!(error instanceof JaasError)) throw error;
     const key = "java.security.auth.login.config";
@@ -55,7 +60,7 @@ function sectionsIn(file: string, text: string): Sections {
   }
 }
 
-/** Reads `user_<name>=<password>` of DigestLoginModule. */
+/** Reads `user_<name>=<password>`. */
 function addUsers(users: Map<string, string>, { name, options }: LoginModule, file: string): void {
   refuseOtherModules(name, file);
   for (const [key, value] of options) if (key.startsWith("user_")) users.set(key.slice("user_".length), value);
@@ -66,7 +71,8 @@ function isKerberos({ name }: LoginModule): boolean {
 }
 
 function refuseOtherModules(name: string, file: string): void {
-  if (name.endsWith(".DigestLoginModule")) return;
+  // ZooKeeper only reads the options. These modules, two of which are Kafka's, do nothing else.
+  if (/\.(Digest|Plain|Scram)LoginModule$/.test(name)) return;
   const problem = name.endsWith("Krb5LoginModule")
     ? "Kerberos is not supported between servers; use org.apache.zookeeper.server.auth.DigestLoginModule or TLS (sslQuorum)."
     : `the login module ${name} is not supported; org.apache.zookeeper.server.auth.DigestLoginModule is.`;

@@ -282,9 +282,9 @@ export class ElectionChannels {
 
   #refusal(sid: ServerId, addresses: readonly string[]): string | null {
     if (sid === this.#self) return "it claims to be this server";
-    if (sid < 0 || sid > MAX_SERVER_ID) return `server numbers go from 0 to ${MAX_SERVER_ID}`;
+    if (sid < 0) return "server numbers are not negative";
     if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) return null;
-    return "it is not in the configuration and did not send its address";
+    return "it is not in the configuration and did not send its address, or there are too many such servers";
   }
 
   #establish(peer: ServerId, socket: number): void {
@@ -303,9 +303,6 @@ export class ElectionChannels {
     this.#options.destroy(socket);
   }
 }
-
-/** Session ids have only one byte for the server id. */
-const MAX_SERVER_ID = 255;
 
 function textOf({ host, electionPort }: Pick<ElectionAddress, "host" | "electionPort">): string {
   return `${bracketed(host)}:${electionPort}`;

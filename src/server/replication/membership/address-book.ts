@@ -24,6 +24,7 @@ export interface ServerAddress {
 
 /** Far more than an ensemble has. A peer could otherwise add new servers with every message. */
 const MAX_LISTED = 1024;
+const MAX_INTRODUCED = 256;
 
 export class AddressBook {
   readonly #membership: () => Membership;
@@ -69,6 +70,7 @@ export class AddressBook {
    * @returns whether one of them (`host:electionPort`) is usable
    */
   introduced(id: ServerId, addresses: readonly string[]): boolean {
+    if (this.#introduced.size >= MAX_INTRODUCED && !this.#introduced.has(id)) return false;
     for (const address of addresses) {
       const parts = splitAddress(address);
       if (parts === null || wildcardAsNull(parts.host) === null) continue;

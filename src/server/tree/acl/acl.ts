@@ -112,7 +112,8 @@ function isStorable(entry: Acl): boolean {
     case "sasl":
       return isPrincipal(entry.id);
     default:
-      return false;
+      // The scheme of an authProvider.
+      return entry.id !== "";
   }
 }
 

@@ -1,0 +1,59 @@
+/**
+ * Apache's scripts take flags for the JVM from variables, and from files beside zoo.cfg that set them (zkEnv.sh). Logins
+ * and certificates are often set there, so a server that did not look would start unprotected.
+ */
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { systemProperties } from "../../server/config/properties.ts";
+import { StartError } from "../start-error.ts";
+
+/** The first is Debian's, and has the flags in JAVA_OPTS. */
+const FILES = ["environment", "zookeeper-env.sh", "java.env"];
+/** Variables of Apache's scripts that only a JVM could obey. */
+const FOR_JAVA = ["JMXPORT", "ZOOMAIN", "ZOO_LOG4J_PROP"];
+const VARIABLES = ["JVMFLAGS", "SERVER_JVMFLAGS", "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
+
+export interface JvmFlags {
+  /** Java system properties. */
+  readonly properties: ReadonlyMap<string, string>;
+  /** Sentences about what has no effect. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * @param given arguments of the form `-DKEY=VALUE`, which have precedence
+ * @throws StartError if one of the files cannot be run
+ */
+export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFlags {
+  const env = variablesIn(resolve(dirname(configFile)));
+  const flags = `${env["JVMFLAGS"] ?? ""} ${env["SERVER_JVMFLAGS"] ?? ""}`.split(/\s+/).filter(Boolean);
+  if (env["ZOO_DATADIR_AUTOCREATE_DISABLE"]) flags.push("-Dzookeeper.datadir.autocreate=false");
+  // Java sets these, and a JAAS file may name them.
+  const ofUser = Object.entries({ home: process.env["HOME"], name: process.env["USER"], dir: process.cwd() }).flatMap(
+    ([name, value]) => (value ? [`-Duser.${name}=${value}`] : []),
+  );
+  const isProperty = (flag: string) => flag.startsWith("-D");
+  // What follows the name of a flag may be a password.
+  const ignored = [
+    ...flags.filter((flag) => flag.startsWith("-") && !isProperty(flag)).map((flag) => flag.split("=")[0]),
+    ...FOR_JAVA.filter((name) => env[name]),
+  ];
+  return {
+    properties: systemProperties([...ofUser, ...flags.filter(isProperty), ...given]),
+    warnings: ignored.length === 0 ? [] : [`These settings are for Java, and have no effect: ${ignored.join(", ")}.`],
+  };
+}
+
+function variablesIn(directory: string): Readonly<Record<string, string | undefined>> {
+  const files = FILES.map((name) => join(directory, name)).filter((file) => existsSync(file));
+  if (files.length === 0) return process.env;
+  const values = VARIABLES.map((name) => `"$${name}"`).join(" ");
+  const script = `for file; do test -r "$file" && bash -n "$file" || exit; . "$file" >&2; done; JVMFLAGS="$JAVA_OPTS $JVMFLAGS"; printf '%s\\0' ${values}`;
+  const env = { ...process.env, ZOOCFGDIR: directory, JAVA_OPTS: "" };
+  const { stdout, stderr, error } = spawnSync("bash", ["-c", script, "bash", ...files], { env, encoding: "utf8" });
+  const found = stdout?.split("\0") ?? [];
+  if (found.length > VARIABLES.length) return Object.fromEntries(VARIABLES.map((name, at) => [name, found[at]]));
+  const why = error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
+  throw new StartError("BAD_ENVIRONMENT", `Cannot take the flags for the JVM from ${files.join(" and ")}: ${why}.`);
+}

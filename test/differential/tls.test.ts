@@ -1,0 +1,143 @@
+/** Stores as keytool and openssl write them: Apache ZooKeeper 3.9 and we admit the same clients with each. */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "node:tls";
+import { execa } from "execa";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { apacheLauncher, type ServerKind } from "../../linearizability/cluster/launch.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+
+const installed = openssl && referenceClassPath !== null;
+const PASSWORD = "secret";
+const JAVA_8 = "-J-Dkeystore.pkcs12.legacy";
+
+let directory: string;
+const file = (name: string) => join(directory, name);
+
+/** By name: the files that a client shows, its own first. */
+const CLIENTS: Readonly<Record<string, readonly string[]>> = {
+  nobody: [],
+  good: ["good"],
+  expired: ["expired"],
+  sibling: ["sibling"],
+  stranger: ["stranger"],
+  below: ["below"],
+  "below, with its chain": ["below", "intermediate"],
+  "of the old authority": ["heir"],
+  "of the old authority, with its chain": ["heir", "old"],
+  "expired, of the old authority": ["late"],
+  "signed by a client": ["forged", "good"],
+};
+const BELOW = ["below", "below, with its chain"];
+const OF_THE_ROOT = ["good", "sibling", "below, with its chain"];
+
+const keytool = (...args: string[]) =>
+  execa("keytool", ["-J-XX:TieredStopAtLevel=1", "-noprompt", ...args], { cwd: directory });
+const trustStore = (store: string, certificate: string, ...options: string[]) =>
+  keytool("-importcert", "-file", certificate, "-keystore", store, "-storepass", PASSWORD, ...options);
+const keyStore = (store: string, type: string, ...options: string[]) =>
+  keytool(
+    ...["-importkeystore", "-srckeystore", "server.p12", "-srcstorepass", PASSWORD],
+    ...["-destkeystore", store, "-deststorepass", PASSWORD, "-deststoretype", type, ...options],
+  );
+
+function isAdmitted(port: number, [own, ...chain]: readonly string[]): Promise<boolean> {
+  const pem = (name: string) => readFileSync(file(`${name}.pem`), "utf8");
+  const identity = own === undefined ? {} : { key: pem(own), cert: [own, ...chain].map(pem).join("") };
+  const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false, ...identity });
+  socket.write("srvr");
+  return new Promise<boolean>((resolve) => {
+    socket
+      .on("data", () => resolve(true))
+      .on("error", () => {})
+      .on("close", () => resolve(false));
+  }).finally(() => socket.destroy());
+}
+
+async function admittedBy(kind: ServerKind, lines: readonly string[]): Promise<string[]> {
+  const [port] = await freePorts(1);
+  const settings = [
+    `secureClientPort=${port}`,
+    "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
+    ...lines,
+  ];
+  const launcher = kind === "apache" ? { launcher: apacheLauncher(undefined, referenceClassPath) } : {};
+  await using _ = await startEnsemble({ servers: 1, kind, settings, timeoutMs: 60_000, ...launcher });
+  // Apache opens this port after the other.
+  await expect.poll(() => execa("bash", ["-c", `: >/dev/tcp/127.0.0.1/${port}`])).toBeDefined();
+  const admitted: string[] = [];
+  for (const [name, files] of Object.entries(CLIENTS)) if (await isAdmitted(port!, files)) admitted.push(name);
+  return admitted;
+}
+
+describe.skipIf(!installed)(`whom a server admits${unless(installed, "Apache ZooKeeper 3.9 with openssl")}`, () => {
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
+    const [root, old, own] = ["root", "old", "own"].map((name) => new Authority(directory, name)) as [
+      Authority,
+      Authority,
+      Authority,
+    ];
+    for (const name of ["good", "sibling"]) root.issue(name, `/CN=${name}`, { hosts: "DNS:client" });
+    root.issue("expired", "/CN=expired", { days: 0 });
+    for (const name of ["server", "stranger"]) own.issue(name, `/CN=${name}`);
+    own.keyStore("server");
+    new Authority(directory, "intermediate", root).issue("below", "/CN=below");
+    old.issue("heir", "/CN=heir");
+    old.issue("late", "/CN=late", { days: 0 });
+    const run = (command: string) => execa("openssl", command.split(" "), { cwd: directory });
+    await run("x509 -in old.pem -signkey old.key -days 0 -out old.pem");
+    await run(
+      "req -x509 -newkey rsa:2048 -nodes -keyout forged.pem -out forged.pem -subj /CN=forged -CA good.crt -CAkey good.key",
+    );
+    await keyStore("both.jks", "JKS");
+    await trustStore("both.jks", "root.pem");
+    await keytool(
+      ...`-genkeypair -keyalg RSA -dname CN=server -storetype JKS -keystore rsa.jks -storepass ${PASSWORD} -keypass ${PASSWORD}`.split(
+        " ",
+      ),
+    );
+    await trustStore("intermediate.jks", "intermediate.pem", "-storetype", "JKS");
+    await keyStore("java8.p12", "PKCS12", JAVA_8);
+    await trustStore("good.p12", "good.crt", JAVA_8);
+    await trustStore("old.p12", "old.pem");
+  }, 120_000);
+
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  test.each([
+    ["one JKS file for both stores", "both.jks", "both.jks", [], OF_THE_ROOT],
+    [
+      "only the issuing authority",
+      "rsa.jks",
+      "intermediate.jks",
+      ["ssl.keyStore.type=", "ssl.trustStore.type="],
+      BELOW,
+    ],
+    ["Java 8's PKCS#12, with only a client's certificate", "java8.p12", "good.p12", [], ["good"]],
+    [
+      "an expired authority",
+      "server.p12",
+      "old.p12",
+      [],
+      ["of the old authority", "of the old authority, with its chain"],
+    ],
+  ])("%s", { timeout: 120_000 }, async (_, keys, trusted, more, expected) => {
+    const lines = Object.entries({ keyStore: keys, trustStore: trusted }).flatMap(([store, name]) => [
+      `ssl.${store}.location=${file(name)}`,
+      `ssl.${store}.password=${PASSWORD}`,
+    ]);
+    const [ours, theirs] = [
+      await admittedBy("zoetrope", [...lines, ...more]),
+      await admittedBy("apache", [...lines, ...more]),
+    ];
+    expect(theirs).toEqual(expect.arrayContaining(ours));
+    expect(ours).toEqual(expected);
+    // Java lets a trusted certificate sign others, even if it is no authority's (docs/deviations.md).
+    expect(theirs.filter((name) => name !== "signed by a client")).toEqual(expected);
+  });
+});
