@@ -1,5 +1,5 @@
 /** What `zoetrope check-migration` concludes from the servers' answers. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,17 +78,30 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
       file,
       [`dataDir=${home}`, "clientPort=2181", "initLimit=10", "syncLimit=5", ...members, ...more].join("\n"),
     );
-  write("ssl.ocsp=true");
-  expect((await checkFiles(file, "Zoetrope")).problems).toEqual([expect.stringContaining("ssl.ocsp")]);
-  write("snapCuont=5");
   writeFileSync(join(home, "myid"), "2");
-  expect((await checkFiles(file, "Zoetrope")).problems).toEqual([
-    `The data cannot be used. The server of ${file} has no files yet.`,
-  ]);
+  writeFileSync(join(home, "java.env"), 'JVMFLAGS="-Xmx1g -Dzookeeper.authProvider.1=com.example.Provider"');
+  write(
+    "ssl.ocsp=true",
+    "snapCuont=5",
+    "secureClientPort=2281",
+    "ssl.keyStore.location=/missing.jks",
+    "ssl.clientAuth=none",
+  );
+  const before = readdirSync(home);
+  const containing = (...texts: string[]) => texts.map((text) => expect.stringContaining(text));
+  expect(await checkFiles(file)).toEqual({
+    id: 2,
+    isEmpty: true,
+    works: containing("server 2 of 1, 2, 3", "port 2181 and port 2281 with TLS"),
+    differs: containing("-Xmx1g", "snapCuont", "would start empty"),
+    stops: containing("com.example.Provider", "ssl.ocsp", "/missing.jks"),
+  });
+  expect(readdirSync(home)).toEqual(before);
+  rmSync(join(home, "java.env"));
+  write();
   mkdirSync(join(home, "version-2"));
   writeFileSync(join(home, "version-2", "snapshot.100000000"), "not a snapshot");
-  const { id, problems, remarks } = await checkFiles(file, "Zoetrope");
-  expect(id).toBe(2);
-  expect(problems).toEqual([expect.stringMatching(/^The data cannot be used\. .* snapshot\.100000000/)]);
-  expect(remarks).toEqual([expect.stringContaining("snapCuont")]);
+  expect((await checkFiles(file)).stops).toEqual([
+    expect.stringMatching(/^The data cannot be used\. .* snapshot\.100000000/),
+  ]);
 });

@@ -1,8 +1,9 @@
 /**
- * `zoetrope check-migration`: guides an operator who replaces the servers of a running Apache ZooKeeper ensemble one after
+ * `zoetrope check-migration`: checks a server's files, and guides an operator who replaces the servers of a running Apache ZooKeeper ensemble one after
  * the other, or returns to Apache ZooKeeper. Changes nothing.
  */
 
+import { existsSync } from "node:fs";
 import { BadArguments } from "../../client/errors.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
@@ -13,44 +14,73 @@ import { type Member, type Software, survey } from "./survey.ts";
 
 const command = commandLine(
   "zoetrope check-migration",
-  `Tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while clients
-  work. Call it before each step and after the last one. It checks that every server is caught up, and names the next one.
-  It changes nothing.
+  `With a zoo.cfg: reads its settings, key stores, JAAS file and data directory, and says what would work, what would differ,
+  and what would stop the start. Exit code 0: the server would start. 1: it would not.
 
-  Exit code 0: the next server can be replaced, or all are. 1: not yet, and why.`,
+  With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while
+  clients work. Call it before each step and after the last one. It checks that every server is caught up, and names the next
+  one. Exit code 0: the next server can be replaced, or all are. 1: not yet, and why.
+
+  It changes nothing.`,
 )
-  .argument("<servers>", "the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)")
+  .argument(
+    "[zoo.cfg|servers]",
+    "a file, or the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)",
+  )
+  .option("--config <file>", "with servers, on the machine of the next one: its zoo.cfg, which is checked too")
   .option(
-    "--config <file>",
-    "on the machine of the next server: its zoo.cfg. Checks the settings and the data directory too",
+    "-D <key=value>",
+    "a property that the server gets besides those of JVMFLAGS and java.env",
+    (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   )
   .option("--back", "from Zoetrope to Apache ZooKeeper");
 
-export const checkMigrationCommand = runnable(command, async (servers, { back, config = null }) => {
+export const checkMigrationCommand = runnable(command, async (target, { back, config = null, D = [] }) => {
+  const isFile =
+    target !== undefined && config === null && (/^[./]|\.(cfg|properties)$/.test(target) || existsSync(target));
+  const file = isFile ? target : config;
+  const files = file === null ? null : await checkFiles(file, D);
+  if (target === undefined || isFile) {
+    if (files === null || back) throw new UsageError("Give a zoo.cfg, or the servers of a running ensemble.");
+    say(
+      ...section("Works:", files.works),
+      ...section("Differs:", files.differs),
+      ...section("Stops the start:", files.stops),
+    );
+    say(files.stops.length === 0 ? "Zoetrope would start." : "Zoetrope would not start.");
+    return Number(files.stops.length > 0);
+  }
   try {
-    return await check(servers, back ? "ZooKeeper" : "Zoetrope", config);
+    return await check(target, back ? "ZooKeeper" : "Zoetrope", file, files);
   } catch (error) {
     throw error instanceof BadArguments ? new UsageError(error.message) : error;
   }
 });
 
-async function check(servers: string, to: Software, file: string | null): Promise<number> {
-  const files: FilesCheck = file === null ? { id: null, problems: [], remarks: [] } : await checkFiles(file, to);
+function section(title: string, sentences: readonly string[]): string[] {
+  return sentences.length === 0 ? [] : [title, ...sentences.map((sentence) => `  ${sentence}`), ""];
+}
+
+async function check(servers: string, to: Software, file: string | null, files: FilesCheck | null): Promise<number> {
+  const id = files?.id ?? null;
   const found = await survey(servers);
   say(...table(found.members));
-  const { problems, next, remarks } = planFor(found, to, files.id);
+  const { problems, next, remarks } = planFor(found, to, id);
   if (next === null && problems.length === 0) {
     say("", `All servers run ${to} and are caught up. Nothing is left to replace.`);
     return 0;
   }
   const mistaken: string[] = [];
-  if (next !== null && files.id !== null && files.id !== next.id) {
-    const isKnown = found.members.some(({ id }) => id === files.id);
+  if (next !== null && id !== null && id !== next.id) {
+    const isKnown = found.members.some((member) => member.id === id);
     const state = isKnown ? `runs ${to} already` : "is not among these addresses";
-    mistaken.push(`${file} belongs to server ${files.id}, which ${state}.`);
+    mistaken.push(`${file} belongs to server ${id}, which ${state}.`);
   }
-  const all = [...problems, ...files.problems, ...mistaken];
-  if (file !== null && files.remarks.length > 0) say("", `${file}:`, ...files.remarks.map((remark) => `  ${remark}`));
+  if (files?.isEmpty) mistaken.push(`The server of ${file} has no files.`);
+  const all = [...problems, ...(files?.stops ?? []), ...mistaken];
+  // Apache's servers accept all that ours do, and ignore the rest.
+  const notes = [...(files?.works ?? []), ...(to === "Zoetrope" ? (files?.differs ?? []) : [])];
+  if (notes.length > 0) say("", `${file}:`, ...notes.map((note) => `  ${note}`));
   if (next === null || all.length > 0) {
     say("", "Not ready:", ...all.map((problem) => `  ${problem}`));
     return 1;

@@ -37,10 +37,12 @@ export async function survey(connectString: string): Promise<Survey> {
   const { servers } = parseConnectString(connectString);
   const answers = await Promise.all(servers.map(({ host, port }) => ask(host, port)));
   const list = answers.find(({ config }) => config !== "")?.config ?? "";
-  return {
-    members: answers.map(({ member }) => member),
-    listed: [...list.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id)),
-  };
+  const listed = [...list.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id));
+  const members = answers.map(({ member }) => ({
+    ...member,
+    id: listed.find((id) => id % 256 === member.id) ?? member.id,
+  }));
+  return { members, listed };
 }
 
 interface Answer {
@@ -82,7 +84,7 @@ async function caughtUp(address: string): Promise<{ id: number | null; config: s
   let config = "";
   const check = async (): Promise<string | null> => {
     await zk.connected();
-    // Servers put their number into the ids of the sessions that they create.
+    // Servers put the lowest byte of their number into the ids of the sessions that they create.
     id = Number((zk.sessionId >> 56n) & 0xffn);
     await zk.sync("/");
     config = (await zk.getConfig()).data?.toString() ?? "";

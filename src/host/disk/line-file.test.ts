@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import type { Report } from "../../common/io/environment.ts";
 import { LineFile } from "./line-file.ts";
 
@@ -68,4 +68,17 @@ test("other users cannot read a new file", () => {
   const path = join(directory, "audit");
   new LineFile(path, "audit file", () => {}).close();
   expect(statSync(path).mode & 0o007).toBe(0);
+});
+
+test("after the file was renamed, lines go to a new one, and none is lost", () => {
+  const path = join(directory, "rotated");
+  const file = new LineFile(path, "audit file", () => expect.fail());
+  renameSync(path, `${path}.1`);
+  file.add("soon\n");
+  file.flush();
+  const later = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 1001);
+  onTestFinished(() => later.mockRestore());
+  file.add("later\n");
+  file.close();
+  expect([`${path}.1`, path].map((name) => readFileSync(name, "utf8"))).toEqual(["soon\n", "later\n"]);
 });

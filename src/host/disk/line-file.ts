@@ -5,8 +5,10 @@
  * A trace is written before the effects of its turn are performed. A packet is therefore never sent without its line in
  * the trace, even if the process is killed right afterwards. Comparing the traces of two servers relies on this.
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, statSync, writeSync } from "node:fs";
 import type { Reporter } from "../../common/io/environment.ts";
+
+const ROTATION_LOOK_MS = 1000;
 
 export class LineFile {
   readonly #path: string;
@@ -15,6 +17,7 @@ export class LineFile {
   readonly #instead: ((lines: string) => void) | undefined;
   #file: number | null;
   #lines = "";
+  #lookedMs = performance.now();
 
   /** `what`: description of the file for messages. `instead` takes the lines once the file has failed. */
   constructor(path: string, what: string, report: Reporter, instead?: (lines: string) => void) {
@@ -22,11 +25,7 @@ export class LineFile {
     this.#path = path;
     this.#what = what;
     this.#report = report;
-    this.#file = this.#try(() => {
-      const file = openSync(path, "a+", 0o640);
-      removeIncompleteLine(file);
-      return file;
-    });
+    this.#file = this.#try(() => open(path));
   }
 
   add(line: string): void {
@@ -35,8 +34,8 @@ export class LineFile {
   }
 
   flush(): void {
-    const file = this.#file;
-    if (file === null || this.#lines === "") return;
+    if (this.#file === null || this.#lines === "") return;
+    const file = this.#rotated(this.#file);
     const bytes = Buffer.from(this.#lines, "utf8");
     this.#lines = "";
     const written = this.#try(() => {
@@ -48,14 +47,29 @@ export class LineFile {
     // continues.
     if (written !== null) return;
     this.#instead?.(bytes.toString());
-    this.close();
+    this.#try(() => closeSync(file));
   }
 
   close(): void {
-    const file = this.#file;
     this.flush();
+    const file = this.#file;
     this.#file = null;
     if (file !== null) this.#try(() => closeSync(file));
+  }
+
+  /** If the file was renamed or removed, as logrotate does, another begins. Until that is possible, the old one goes on. */
+  #rotated(file: number): number {
+    if (performance.now() - this.#lookedMs < ROTATION_LOOK_MS) return file;
+    this.#lookedMs = performance.now();
+    try {
+      if (statSync(this.#path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino) return file;
+      this.#file = open(this.#path);
+      closeSync(file);
+    } catch (error) {
+      const message = `the ${this.#what} goes on in the rotated file: ${(error as Error).message}`;
+      this.#report({ level: "warn", message, data: { file: this.#path } });
+    }
+    return this.#file!;
   }
 
   #try<T>(act: () => T): T | null {
@@ -68,6 +82,12 @@ export class LineFile {
       return null;
     }
   }
+}
+
+function open(path: string): number {
+  const file = openSync(path, "a+", 0o640);
+  removeIncompleteLine(file);
+  return file;
 }
 
 /**
