@@ -13,6 +13,8 @@ const SYSTEM = [
   "scripts/conventions/*.test.ts",
   "scripts/diagrams/fonts.test.ts",
 ];
+/** `npm run check -- deployments` builds the image for these. */
+const ONLY_IN_CHECK = process.env["DEPLOYMENTS"] === undefined ? ["test/deployments/**"] : [];
 /** Searches, simulations and whatever else is generated from models and charts. */
 const MODELS = [
   "model-tests/**/*.test.ts",
@@ -34,7 +36,10 @@ export default defineConfig({
     // Projects start in alphabetical order. So the short unit tests come last, and both workers finish at the same time.
     projects: [
       { extends: true, test: { name: "models", include: MODELS, exclude: SYSTEM } },
-      { extends: true, test: { name: "system", include: SYSTEM, globalSetup: "test/global-setup.ts" } },
+      {
+        extends: true,
+        test: { name: "system", include: SYSTEM, exclude: ONLY_IN_CHECK, globalSetup: "test/global-setup.ts" },
+      },
       { extends: true, test: { name: "unit", exclude: [...MODELS, ...SYSTEM] } },
     ],
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],

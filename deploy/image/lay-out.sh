@@ -1,17 +1,30 @@
 #!/usr/bin/env bash
-# lay-out.sh ROOT PACKAGE: creates the files of an image below ROOT (/ in a container), at the paths that the official
-# image, Bitnami's and Stackable's use. PACKAGE is Zoetrope's folder as seen in the container; its bin/ contains the
-# zk*.sh commands.
+# lay-out.sh PACKAGE: creates the files of the image, at the paths that the official image, Bitnami's, Confluent's and
+# Stackable's use. PACKAGE is Zoetrope's folder.
 set -e
-root="${1%/}" package="$2" here="$(dirname "$(readlink -f "$0")")"
+package="$1" here="$(dirname "$(readlink -f "$0")")"
 
-mkdir -p "$root"/{conf,data,datalog,logs,usr/local/bin,bitnami/zookeeper/data,opt/bitnami/scripts/zookeeper,opt/bitnami/zookeeper/conf,stackable}
-for command in zkServer.sh zkCli.sh zoetrope; do ln -sfn "$package/bin/$command" "$root/usr/local/bin/$command"; done
-install "$here/docker-entrypoint.sh" "$root/docker-entrypoint.sh"
+# A container may run as any user.
+writable="/conf /data /datalog /logs /bitnami/zookeeper /bitnami/zookeeper/data /opt/bitnami/zookeeper/conf /etc/kafka
+  /var/lib/zookeeper/data /var/lib/zookeeper/log"
+mkdir -p $writable /opt/bitnami/scripts/zookeeper /etc/confluent/docker /stackable
+chmod 777 $writable
 
-ln -sfn "$package/bin" "$root/opt/bitnami/zookeeper/bin"
-install "$here/bitnami-healthcheck.sh" "$root/opt/bitnami/scripts/zookeeper/healthcheck.sh"
-install "$here/bitnami-entrypoint.sh" "$root/entrypoint.sh"
-install "$here/bitnami-run.sh" "$root/run.sh"
+for command in zkServer.sh zkCli.sh zoetrope; do ln -sfn "$package/bin/$command" "/usr/local/bin/$command"; done
+for tool in zookeeper-server-start zookeeper-shell cub keytool; do
+  command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/local/bin/$tool"
+done
+install "$here/docker-entrypoint.sh" /docker-entrypoint.sh
 
-ln -sfn "$package" "$root/stackable/zookeeper"
+ln -sfn "$package/bin" /opt/bitnami/zookeeper/bin
+install "$here/bitnami-healthcheck.sh" /opt/bitnami/scripts/zookeeper/healthcheck.sh
+for folder in "" /opt/bitnami/scripts/zookeeper; do
+  ln -sfn /docker-entrypoint.sh "$folder/entrypoint.sh"
+  install "$here/start-as.sh" "$folder/run.sh"
+done
+
+for script in run launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
+# `launch` does their work.
+for script in configure ensure; do install /bin/true "/etc/confluent/docker/$script"; done
+
+ln -sfn "$package" /stackable/zookeeper

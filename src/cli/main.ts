@@ -18,7 +18,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   cli: ["a shell like zkCli.sh, or a single command", async () => (await import("./shell/command.ts")).cliCommand],
   lead: ["make another server the leader of a running ensemble", async () => (await import("./lead.ts")).leadCommand],
   "check-migration": [
-    "replace the servers of an Apache ZooKeeper ensemble one after the other",
+    "check a zoo.cfg and its data, and replace Apache's servers one by one",
     async () => (await import("./migration/command.ts")).checkMigrationCommand,
   ],
   test: [
@@ -43,6 +43,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await dataCommands()).compareCommand,
   ],
   cut: ["remove the damaged end of a history", async () => (await dataCommands()).cutCommand],
+  container: [
+    "prepare a server from the variables of a container",
+    async () => (await import("./container/command.ts")).containerCommand,
+  ],
   version: ["print the version", async () => versionCommand],
   help: ["show this text, or the options of a command", async () => helpCommand],
 };

@@ -1,0 +1,72 @@
+/** The variables of the image `confluentinc/cp-zookeeper`. */
+import { KEY_NAMES } from "../../server/config/keys/config-keys.ts";
+import { type Image, logLevelOf, refusal } from "./image.ts";
+
+const PREFIX = "ZOOKEEPER_";
+const LOG_DIR = "/var/lib/zookeeper/log";
+
+const squeezed = (name: string): string => name.replace(/[._]/g, "").toLowerCase();
+
+/** A variable names its key in capitals, with underscores anywhere. The place of the data is fixed. */
+const KEYS = new Map([
+  ...[
+    ...KEY_NAMES.filter((key) => !/^data(Log)?Dir$/.test(key)),
+    ...[
+      "ssl.authProvider",
+      "ssl.context.supplier.class",
+      "ssl.quorum.context.supplier.class",
+      "ssl.ocsp",
+      "ssl.quorum.ocsp",
+    ],
+    ...["serverCnxnFactory", "requireClientAuthScheme"],
+  ].map((key) => [squeezed(key), key] as const),
+  // So the original spells them.
+  ["sslocps", "ssl.ocsp"],
+  ["sslquorumocps", "ssl.quorum.ocsp"],
+]);
+
+export const confluent: Image = {
+  name: "confluent",
+  configFile: "/etc/kafka/zookeeper.properties",
+  overwrites: true,
+  dataDir: "/var/lib/zookeeper/data",
+  user: { uid: 1000, gid: 1000 },
+
+  setUp(variables) {
+    const get = (name: string) => variables.get(PREFIX + name);
+    if ((get("CLIENT_PORT") ?? get("SECURE_CLIENT_PORT")) === undefined)
+      throw refusal("Set ZOOKEEPER_CLIENT_PORT or ZOOKEEPER_SECURE_CLIENT_PORT.");
+    const numbered = (name: string, key: string) =>
+      (get(name)?.split(";") ?? []).flatMap((value, at) =>
+        value.trim() === "" ? [] : [[`${key}.${at + 1}`, value.trim()] as const],
+      );
+    const servers = numbered("SERVERS", "server");
+    const myid = get("SERVER_ID");
+    if (servers.length > 0 && myid === undefined)
+      throw refusal("Set ZOOKEEPER_SERVER_ID, because ZOOKEEPER_SERVERS is set.");
+    const named = variables.names(/^ZOOKEEPER_/).flatMap((name) => {
+      const rest = name.slice(PREFIX.length);
+      const provider = /^AUTH_?PROVIDER_(\w+)$/.exec(rest)?.[1];
+      const key = provider === undefined ? KEYS.get(squeezed(rest)) : `authProvider.${provider.toLowerCase()}`;
+      return key === undefined ? [] : [[key, variables.get(name)] as const];
+    });
+    // Kafka's scripts read it for their own login.
+    get("SASL_ENABLED");
+    return {
+      myid,
+      settings: [
+        ["dataDir", this.dataDir],
+        ["dataLogDir", LOG_DIR],
+        ["initLimit", "10"],
+        ["syncLimit", "5"],
+        ...named,
+        ...servers,
+        ...numbered("GROUPS", "group"),
+        ...numbered("WEIGHTS", "weight"),
+      ],
+      flags: ["KAFKA_OPTS", "EXTRA_ARGS"].map((name) => variables.get(name) ?? ""),
+      environment: { ZOETROPE_LOG_LEVEL: logLevelOf(get("LOG4J_ROOT_LOGLEVEL")) },
+      demands: { ZOOKEEPER_SERVERS: ({ standalone }) => !standalone || servers.length < 2 },
+    };
+  },
+};

@@ -1,0 +1,56 @@
+/** The variables of the image `zookeeper` on Docker Hub. */
+import { resolve } from "node:path";
+import { type Image, refusal } from "./image.ts";
+
+export const official = (environment: NodeJS.ProcessEnv): Image => ({
+  name: "official",
+  configFile: resolve(
+    [environment["ZOOCFGDIR"], environment["ZOO_CONF_DIR"]].find((it) => it && it !== "/conf") ?? "/conf",
+    environment["ZOOCFG"] || "zoo.cfg",
+  ),
+  overwrites: false,
+  dataDir: environment["ZOO_DATA_DIR"] || "/data",
+  user: { uid: 1000, gid: 1000 },
+
+  setUp(variables) {
+    const get = (name: string) => variables.get(`ZOO_${name}`);
+    const linesOf = (name: string) =>
+      (get(name)?.split(/\s+/) ?? []).map((line) => {
+        const [, key, value] = /^([^=]+)=(.*)$/.exec(line) ?? [];
+        if (key === undefined) throw refusal(`ZOO_${name} must consist of words like key=value, separated by blanks.`);
+        return [key, value] as const;
+      });
+    const [servers, extra] = [linesOf("SERVERS"), linesOf("CFG_EXTRA")];
+    if (servers.length > 0 && !servers.some(([key]) => key.startsWith("server.")))
+      throw refusal("ZOO_SERVERS must have words like server.1=zoo1:2888:3888;2181.");
+    const myid = get("MY_ID") ?? "1";
+    const port = get("PORT");
+    // Files for ZooKeeper 3.4 name no client port, because its image did.
+    const hasPort = [...servers, ...extra].some(
+      ([key, value]) => /^(secureC|c)lientPort$/.test(key) || (key.startsWith("server.") && value?.includes(";")),
+    );
+    for (const name of ["CONF_DIR", "DATA_DIR"]) get(name);
+    return {
+      myid,
+      settings: [
+        ["dataDir", this.dataDir],
+        ["dataLogDir", get("DATA_LOG_DIR") ?? "/datalog"],
+        ["tickTime", get("TICK_TIME") ?? "2000"],
+        ["initLimit", get("INIT_LIMIT") ?? "5"],
+        ["syncLimit", get("SYNC_LIMIT") ?? "2"],
+        ["autopurge.snapRetainCount", get("AUTOPURGE_SNAPRETAINCOUNT")],
+        ["autopurge.purgeInterval", get("AUTOPURGE_PURGEINTERVAL")],
+        ["maxClientCnxns", get("MAX_CLIENT_CNXNS")],
+        ["standaloneEnabled", get("STANDALONE_ENABLED")],
+        ["admin.enableServer", get("ADMINSERVER_ENABLED")],
+        ["4lw.commands.whitelist", get("4LW_COMMANDS_WHITELIST")],
+        ...(servers.length > 0 ? servers : [["server.1", `localhost:2888:3888;${port ?? 2181}`] as const]),
+        ["clientPort", hasPort || servers.length === 0 ? undefined : (port ?? "2181")],
+        ...extra,
+      ],
+      demands: {
+        ZOO_SERVERS: ({ standalone }) => !standalone || servers.filter(([key]) => key.startsWith("server.")).length < 2,
+      },
+    };
+  },
+});

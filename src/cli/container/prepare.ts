@@ -1,0 +1,165 @@
+/** Turns a container's variables into the files of a server, and checks that they do what the variables ask for. */
+import { chownSync, existsSync, lchownSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
+import { loadConfig, makeDirectory, readText } from "../../host/config/load-config.ts";
+import { readIfThere } from "../../host/disk/files.ts";
+import { reason } from "../../host/start-error.ts";
+import { parseProperties } from "../../server/config/properties.ts";
+import { hasData, volumeOf } from "./choose-image.ts";
+import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
+
+/** Writable for every user, even if the container's file system is read-only. */
+const FALLBACK_DIR = "/dev/shm/zoetrope";
+/** In the data directory, until the root of a new tree has its ACL. */
+export const UNPROTECTED = "zoetrope.unprotected";
+
+/** Names of variables that may decide membership, the place of data, or protection. */
+const DECISIVE =
+  /SERVERS|PEER|GROUPS|WEIGHTS|DYNAMIC|CFG|DATA|SSL|TLS|AUTH|SASL|ACL|PASSWORD|SECURE|JAAS_?(CONF|FILE)|KERBEROS|SUPER|_OPTS$/;
+/** These only have such a name. */
+const HARMLESS = /^KAFKA_(HEAP|JMX|LOG4J|GC_LOG|JVM_PERFORMANCE)_OPTS$/;
+
+export interface Prepared {
+  readonly configFile: string;
+  readonly dataDir: string;
+  /** Variables for zkServer.sh. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** The user that root has become; null if the user has not changed. */
+  readonly user: Owner | null;
+  readonly warnings: readonly string[];
+}
+
+/** `others`: the images that were not chosen. @throws StartError, ConfigError */
+export function prepare(image: Image, others: readonly Image[], variables: Variables, setup: Setup): Prepared {
+  const isMounted = !image.overwrites && existsSync(image.configFile);
+  const text = isMounted ? readText(image.configFile, "configuration") : textOf(setup.settings);
+  const setting = (key: string) => parseProperties(text).findLast((entry) => entry.key === key)?.value;
+  const dataDir = setting("dataDir") ?? image.dataDir;
+  const directories = [dataDir, setting("dataLogDir") ?? dataDir];
+  checkPlace(dataDir, image, others);
+  const myid = (image.overwrites ? setup.myid : undefined) ?? readIfThere(join(dataDir, "myid"))?.trim() ?? setup.myid;
+  const warnings = checkUnused(image, variables, { myid, directories });
+  const user = process.getuid?.() === 0 ? leaveRoot(image, variables, directories) : null;
+
+  const configFile = isMounted ? image.configFile : writeSomewhere(image.configFile, text);
+  const jaasFile = setup.jaas && writeSomewhere(join(dirname(image.configFile), "zoo_jaas.conf"), setup.jaas);
+  try {
+    makeDirectory(dataDir);
+    if (setup.owners !== undefined && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED), "");
+    if (myid !== undefined && readIfThere(join(dataDir, "myid"))?.trim() !== myid)
+      writeFileSync(join(dataDir, "myid"), `${myid}\n`);
+  } catch (error) {
+    throw refusal(
+      `User ${process.getuid?.()} cannot write to ${dataDir}: ${reason(error)}. Give it the volume, or start as root.`,
+    );
+  }
+  const flags = [...(setup.flags ?? []), ...(jaasFile ? [`-Djava.security.auth.login.config=${jaasFile}`] : [])];
+  process.env["SERVER_JVMFLAGS"] = [variables.peek("SERVER_JVMFLAGS") ?? "", ...flags].join(" ").trim();
+  const { config } = loadConfig(configFile, jvmFlagsFor(configFile, []).properties);
+  for (const [name, isMet] of Object.entries(setup.demands))
+    if (!isMet(config))
+      throw refusal(`${configFile} does not do what ${name} asks for. Change that file, or remove one of the two.`);
+  leaveLink(configFile);
+  const environment = { ...setup.environment, ZOOCFG: configFile, SERVER_JVMFLAGS: process.env["SERVER_JVMFLAGS"] };
+  return { configFile, dataDir, environment, user, warnings };
+}
+
+function textOf(settings: Setup["settings"]): string {
+  const values = new Map(settings.filter(([, value]) => value !== undefined));
+  return [...values]
+    .map(([key, value]) => `${key}=${value!.replaceAll("\\", "\\\\").replaceAll("\n", " ")}\n`)
+    .join("");
+}
+
+/** A server must not start empty beside data that it does not see. */
+function checkPlace(dataDir: string, image: Image, others: readonly Image[]): void {
+  if (hasData(dataDir)) return;
+  const elsewhere = [image, ...others].find((one) => hasData(one.dataDir));
+  if (elsewhere !== undefined)
+    throw refusal(
+      `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. Move or remove that data.`,
+    );
+  const own = volumeOf(dataDir);
+  const outer = own?.isAnonymous ? volumeOf(dirname(own.at)) : null;
+  // The original of Confluent's image hides that volume too.
+  if (outer !== null && image.name !== "confluent")
+    throw refusal(
+      `An anonymous volume at ${own!.at} hides that part of the volume at ${outer.at}. Mount it at ${own!.at} too.`,
+    );
+}
+
+function checkUnused(
+  image: Image,
+  variables: Variables,
+  now: { myid: string | undefined; directories: string[] },
+): string[] {
+  // Our image sets these for the official one.
+  const preset = (name: string) => variables.peek(name) === { ZOO_DATA_DIR: "/data", ZOO_CONF_DIR: "/conf" }[name];
+  const unused = variables.unused.filter(
+    (name) => !preset(name) && !/^ZOO_(LOG_DIR|LOG_FILE|USER|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/.test(name),
+  );
+  const decides = (name: string): boolean => {
+    const value = variables.peek(name)!;
+    if (/_(MY|SERVER)_?ID$|^ZOOKEEPER_ID$/.test(name)) return value !== (now.myid ?? "1");
+    return (
+      DECISIVE.test(name) && !HARMLESS.test(name) && !now.directories.includes(value) && !/^(no|false)$/i.test(value)
+    );
+  };
+  const decisive = unused.filter(decides);
+  const which = `The variables are read as those of the ${image.name} image`;
+  if (decisive.length > 0)
+    throw refusal(
+      `${which}, which does not know these: ${decisive.join(", ")}. They may decide membership, the place of data, or protection. Remove them, or set ZOETROPE_IMAGE to official, bitnami or confluent.`,
+    );
+  return unused.length === 0 ? [] : [`${which}, and these have no effect: ${unused.join(", ")}.`];
+}
+
+/** Becomes the user that the original would run as, and gives it the directories. Returns null if that is root. */
+function leaveRoot(image: Image, variables: Variables, directories: readonly string[]): Owner | null {
+  const kept = image.name !== "official" && hasData(directories[0]!);
+  const { uid, gid } = kept ? statSync(join(directories[0]!, "version-2")) : image.user;
+  if (uid === 0 || variables.peek("ZOO_USER") === "root") return null;
+  for (const directory of kept ? [] : [...directories, variables.peek("ZOO_LOG_DIR") ?? "/logs"]) {
+    try {
+      makeDirectory(directory);
+      chownSync(directory, uid, gid);
+      for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" }))
+        lchownSync(join(directory, name), uid, gid);
+    } catch {
+      // It is read-only, or its file system has no owners. If that matters, the server says so.
+    }
+  }
+  process.setgroups!([gid]);
+  process.setgid!(gid);
+  process.setuid!(uid);
+  return { uid, gid };
+}
+
+/** Returns the file's path, which is another one if its directory is read-only. Only the owner can read it. */
+function writeSomewhere(file: string, text: string): string {
+  const fallback = join(FALLBACK_DIR, file.slice(file.lastIndexOf("/")));
+  let failure: unknown;
+  for (const path of [file, fallback]) {
+    try {
+      makeDirectory(dirname(path));
+      writeFileSync(path, text, { mode: 0o600 });
+      return path;
+    } catch (error) {
+      failure ??= error;
+    }
+  }
+  throw refusal(`Cannot write ${file}, nor ${fallback}: ${reason(failure)}.`);
+}
+
+/** With it, `zkServer.sh status` finds the configuration (zkEnv.sh). */
+function leaveLink(configFile: string): void {
+  const link = process.env["ZOETROPE_CONFIG_LINK"];
+  try {
+    if (link === undefined) return;
+    rmSync(link, { force: true });
+    symlinkSync(configFile, link);
+  } catch {
+    // The server does not need it.
+  }
+}

@@ -1,0 +1,191 @@
+/** The real image with the users, variables, volumes and probes of our manifest, and of files for the images that it replaces. */
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Authority } from "../../linearizability/cluster/certificates.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
+import { connect } from "../../src/client/index.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { type Container, Deployment } from "./deployment.ts";
+import { type ContainerSpec, composeFile, statefulSet } from "./descriptions.ts";
+import { buildImage, canRunContainers, type Image } from "./image.ts";
+
+const file = (name: string) => inCheckout(`test/deployments/files/${name}`);
+const shell = (container: Container | undefined, ...args: string[]) => container!.exec("zkCli.sh", ...args);
+const anonymously = (container: Container | undefined, ...args: string[]) =>
+  container!.exec("zoetrope", "cli", ...args);
+
+/** One container with these variables, and named volumes at these paths. */
+function single(env: ContainerSpec["env"], ...volumes: string[]): ContainerSpec {
+  const mounts = volumes.map((at) => ({ at, from: at.replaceAll("/", "-"), isReadOnly: false }));
+  return { ...composeFile(file("official-mounted.yaml"))[0]!, env, mounts, probes: [] };
+}
+
+describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout: 180_000 }, () => {
+  let directory: string;
+  let image: Image;
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
+    image = await buildImage(directory);
+  }, 600_000);
+
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  /** Writes through the first server, replaces all containers, and reads through the last. */
+  async function survives(deployment: Deployment, specs: readonly ContainerSpec[], ...server: string[]) {
+    await deployment.replace(specs);
+    await deployment.ready();
+    expect(await shell(deployment.containers[0], ...server, "create", "/kept", "before")).toMatchObject({ ok: true });
+    await deployment.replace(specs);
+    await deployment.ready();
+    expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain("before");
+    const modes = await Promise.all(deployment.containers.map((it) => it.exec("zkServer.sh", "status")));
+    const expected = specs.length === 1 ? ["standalone"] : ["follower", "follower", "leader"];
+    expect(modes.map(({ output }) => /Mode: (\w+)/.exec(output)?.[1]).sort()).toEqual(expected);
+  }
+
+  test.each([
+    ["our manifest", () => statefulSet(inCheckout("deploy/kubernetes.yaml"))],
+    ["the official image", () => composeFile(file("official.yaml"))],
+    ["the official image with mounted settings", () => composeFile(file("official-mounted.yaml"))],
+  ])("%s keeps its data", async (_, specs) => {
+    await using deployment = new Deployment(image, directory);
+    await survives(deployment, specs());
+  });
+
+  test("Bitnami's image keeps its data, and keeps out who does not log in", async () => {
+    await using deployment = new Deployment(image, directory);
+    await survives(deployment, composeFile(file("bitnami.yaml")));
+    const [first] = deployment.containers;
+    expect(await anonymously(first, "get", "/kept")).toMatchObject({ ok: false });
+    await expect.poll(async () => (await shell(first, "getAcl", "/")).output).toMatch(/'sasl,'kafka.*'sasl,'solr/s);
+  });
+
+  test("with ALLOW_ANONYMOUS_LOGIN beside ZOO_ENABLE_AUTH, the ACL of the root keeps them out", async () => {
+    await using deployment = new Deployment(image, directory);
+    const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann", ZOO_SERVER_PASSWORDS: "secret" };
+    await deployment.replace([single({ ...logins, ALLOW_ANONYMOUS_LOGIN: "yes" })]);
+    await deployment.ready();
+    await expect
+      .poll(async () => (await anonymously(deployment.containers[0], "ls", "/")).output)
+      .toContain("Insufficient permission");
+  });
+
+  test("Confluent's image keeps its data, its port and its users", async () => {
+    await using deployment = new Deployment(image, directory);
+    await survives(deployment, composeFile(file("confluent.yaml")), "-server", "localhost:32181");
+    const options = "KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/client.conf";
+    const script = `grep Client /etc/kafka/secrets/jaas.conf >/tmp/client.conf; ${options} zookeeper-shell localhost:32181 whoami`;
+    expect((await deployment.containers[1]!.exec("bash", "-c", script)).output).toContain("sasl: kafka");
+  });
+
+  test.each(["1001:1001", "0:0"])("Bitnami's chart serves an existing volume as user %s", async (user) => {
+    await using deployment = new Deployment(image, directory);
+    const data = join(deployment.volume("data-zk-0"), "data");
+    {
+      await using before = await startEnsemble({ servers: 1, kind: apacheClassPath === null ? "zoetrope" : "apache" });
+      const zk = connect(before.addresses);
+      await zk.create("/old", "from Apache");
+      await zk.close();
+      await before.killAll();
+      cpSync(join(before.server(1).dataDir, "version-2"), join(data, "version-2"), { recursive: true });
+    }
+    await execa("chown", ["-R", "1001:1001", deployment.volume("data-zk-0")]);
+    await survives(
+      deployment,
+      statefulSet(file("bitnami-chart.yaml")).map((spec) => ({ ...spec, user })),
+    );
+    expect((await shell(deployment.containers[0], "get", "/old")).output).toContain("from Apache");
+    expect(statSync(join(data, "myid")).uid).toBe(1001);
+  });
+
+  test("Bitnami's chart makes its stores with openssl and keytool, and serves with TLS", async () => {
+    await using deployment = new Deployment(image, directory);
+    const certificates = deployment.volume("-certs");
+    mkdirSync(certificates);
+    new Authority(certificates, "ca").issue("tls", "/CN=zk", { hosts: "DNS:localhost" });
+    const stores = {
+      KEYSTORE_FILE: "/tmp/key.jks",
+      KEYSTORE_PASSWORD: "secret",
+      TRUSTSTORE_FILE: "/tmp/trust.jks",
+      ENABLE: "true",
+    };
+    const env = Object.fromEntries(Object.entries(stores).map(([name, value]) => [`ZOO_TLS_CLIENT_${name}`, value]));
+    const script = `openssl pkcs12 -export -in /certs/tls.crt -inkey /certs/tls.key -passout pass:secret -out /tmp/key.p12
+      keytool -importkeystore -srckeystore /tmp/key.p12 -srcstoretype PKCS12 -destkeystore /tmp/key.jks
+      keytool -import -file /certs/ca.pem -keystore /tmp/trust.jks -noprompt
+      chmod a+r /tmp/*.jks; exec /entrypoint.sh /run.sh`;
+    await deployment.replace([
+      { ...single({ ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, "/certs"), entrypoint: ["bash", "-ec", script] },
+    ]);
+    await deployment.ready();
+    const ask = async (options: string) =>
+      (
+        await deployment.containers[0]!.exec(
+          "sh",
+          "-c",
+          `echo srvr | openssl s_client -quiet -connect localhost:3181 ${options}`,
+        )
+      ).output;
+    expect(await ask("-cert /certs/tls.pem")).toContain("Mode: standalone");
+    expect(await ask("")).not.toContain("Mode");
+  });
+
+  test("Stackable's operator starts the server with its own command", async () => {
+    await using deployment = new Deployment(image, directory);
+    const [mounted] = composeFile(file("official-mounted.yaml"));
+    const entrypoint = ["bash", "-c", "cd /stackable/zookeeper; exec bin/zkServer.sh start-foreground /conf/zoo.cfg"];
+    await deployment.replace([
+      { ...mounted!, user: "1000", entrypoint, env: { SERVER_JVMFLAGS: "-javaagent:/jmx.jar=9505" } },
+    ]);
+    await deployment.ready();
+    expect(deployment.containers[0]!.log).toContain("are for Java, and have no effect: -javaagent:/jmx.jar.");
+  });
+
+  const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
+  const three = "a:2888:3888,b:2888:3888,c:2888:3888";
+  test.each<[string, ContainerSpec]>([
+    ["ZOO_SERVER_PASSWORDS_FILE /missing", single({ ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
+    ["must have a password for each", single(logins)],
+    ["ALLOW_ANONYMOUS_LOGIN=yes to let", single({}, "/bitnami")],
+    ["expected yes or no", single({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],
+    ["does not know these: ZOO_MY_ID", single({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_SERVERS: three, ZOO_MY_ID: "2" })],
+    ["does not know these: ZOOKEEPER_DATA_DIR", single({ ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_DATA_DIR: "/mnt" })],
+    ["does not know these: ZOO_SSL_ENABLED", single({ ZOO_SSL_ENABLED: "true" })],
+    [
+      "Set ZOOKEEPER_SERVER_ID",
+      single({ ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_SERVERS: three.replaceAll(",", ";") }),
+    ],
+    [
+      "does not do what ZOO_SERVERS asks",
+      { ...composeFile(file("official-mounted.yaml"))[0]!, env: { ZOO_SERVERS: "server.1=a:2:3 server.2=b:2:3" } },
+    ],
+    [
+      "hides that part of the volume",
+      single({ ZOETROPE_IMAGE: "official", ZOO_DATA_DIR: "/var/lib/zookeeper/data" }, "/var/lib/zookeeper"),
+    ],
+  ])("the start stops with: %s", async (sentence, spec) => {
+    await using deployment = new Deployment(image, directory);
+    await deployment.replace([spec]);
+    const [container] = deployment.containers;
+    await expect.poll(() => container!.log).toContain(sentence);
+    expect(await container!.ended).toBe(1);
+  });
+
+  test("a server does not start empty beside the data of another image", async () => {
+    await using deployment = new Deployment(image, directory);
+    await deployment.replace([single({ ALLOW_ANONYMOUS_LOGIN: "yes" }, "/bitnami")]);
+    await deployment.ready();
+    await deployment.replace([single({ ZOETROPE_IMAGE: "official" }, "/bitnami")]);
+    await expect.poll(() => deployment.containers[0]!.log).toContain("There is data in /bitnami/zookeeper/data");
+  });
+});
+
+test("systemd restarts a server after every failure", () => {
+  const unit = readFileSync(inCheckout("deploy/zoetrope.service"), "utf8");
+  expect(unit.match(/^(Restart\w*|SuccessExitStatus)=.*/gm)).toEqual(["Restart=on-failure", "RestartSec=2"]);
+});
