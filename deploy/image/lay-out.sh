@@ -12,7 +12,7 @@ chmod 777 $writable
 
 for command in zkServer.sh zkCli.sh zoetrope; do ln -sfn "$package/bin/$command" "/usr/local/bin/$command"; done
 for tool in zookeeper-server-start zookeeper-shell cub keytool; do
-  command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/local/bin/$tool"
+  command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/bin/$tool"
 done
 install "$here/docker-entrypoint.sh" /docker-entrypoint.sh
 
@@ -23,8 +23,10 @@ for folder in "" /opt/bitnami/scripts/zookeeper; do
   install "$here/start-as.sh" "$folder/run.sh"
 done
 
-for script in run launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
-# `launch` does their work.
-for script in configure ensure; do install /bin/true "/etc/confluent/docker/$script"; done
+for script in run configure launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
+# `configure` does its work.
+install /bin/true /etc/confluent/docker/ensure
+# Commands append settings to a template there.
+chmod 1777 /etc/confluent/docker
 
 ln -sfn "$package" /stackable/zookeeper

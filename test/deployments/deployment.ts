@@ -113,7 +113,7 @@ export class Container {
       "/usr/bin/env",
       "-i",
       "-C",
-      "/",
+      image.WorkingDir,
       ...env,
     ];
     for (const folder of ["upper/etc", "work", "root"]) mkdirSync(join(home, folder), { recursive: true });

@@ -1,5 +1,5 @@
 /** The real image with the users, variables, volumes and probes of our manifest, and of files for the images that it replaces. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -147,9 +147,62 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
+  const [PROTECT, CONF] = ["sessionRequireClientSASLAuth=true", "/opt/bitnami/zookeeper/conf"];
+  const cfg = `dataDir=/data\nclientPort=2181\n${PROTECT}`;
+  const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
+  const inShell = (script: string) => ({ command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`] });
+  test.each<[string, Partial<ContainerSpec>, Record<string, string>]>([
+    [
+      "Bitnami's zoo.cfg with the official image's dataDir",
+      { env: { ALLOW_ANONYMOUS_LOGIN: "yes" } },
+      { [`${CONF}/zoo.cfg`]: cfg },
+    ],
+    [
+      "a zoo.cfg that --config names",
+      { command: ["bin/zkServer.sh", "--config", "/zk", "start-foreground"] },
+      { "/zk/zoo.cfg": cfg },
+    ],
+    ["JAVA_TOOL_OPTIONS", { env: { JAVA_TOOL_OPTIONS: `-Dzookeeper.${PROTECT}` } }, {}],
+    ["KAFKA_JMX_OPTS", { env: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } }, {}],
+    [
+      "ZOO_ENABLE_AUTH beside a java.env",
+      { env: { ...logins, ZOO_SERVER_PASSWORDS: "a" } },
+      { [`${CONF}/java.env`]: "JVMFLAGS=; SERVER_JVMFLAGS=" },
+    ],
+    [
+      "a line added after configure",
+      { env: confluent, ...inShell(`./configure; echo ${PROTECT} >>/etc/kafka/zookeeper.properties; exec ./launch`) },
+      {},
+    ],
+    [
+      "a line added to the template",
+      { env: confluent, ...inShell(`echo ${PROTECT} >>zookeeper.properties.template; exec ./run`) },
+      {},
+    ],
+  ])("%s keeps clients out, also at the second start", async (_, more, files) => {
+    await using deployment = new Deployment(image, directory);
+    const mounts = Object.entries(files).map(([at, text]) => {
+      writeFileSync(deployment.volume("file"), text);
+      return { at, from: deployment.volume("file"), isReadOnly: true };
+    });
+    for (const _ of [1, 2]) {
+      await deployment.replace([{ ...single({}), ...more, mounts }]);
+      const [container] = deployment.containers;
+      await expect
+        .poll(async () => (await container!.exec("sh", "-c", "echo srvr | nc localhost 2181")).output)
+        .toContain("Mode");
+      expect(await anonymously(container, "ls", "/")).toMatchObject({ ok: false });
+    }
+  });
+
   const three = "a:2888:3888,b:2888:3888,c:2888:3888";
   test.each<[string, ContainerSpec]>([
     ["ZOO_SERVER_PASSWORDS_FILE /missing", single({ ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
+    ["does not know these: ZOOKEEPER_CLIENT_PORT", single({ ZOOKEEPER_CLIENT_PORT: "32181" }, "/data")],
+    [
+      "at /var/lib/zookeeper/log hides",
+      single({ ZOO_DATA_DIR: "/var/lib/zookeeper", ZOO_DATA_LOG_DIR: "/var/lib/zookeeper/log" }, "/var/lib/zookeeper"),
+    ],
     ["must have a password for each", single(logins)],
     ["ALLOW_ANONYMOUS_LOGIN=yes to let", single({}, "/bitnami")],
     ["expected yes or no", single({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],

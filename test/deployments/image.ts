@@ -23,6 +23,7 @@ export interface Image {
   readonly Entrypoint: readonly string[];
   readonly Cmd: readonly string[];
   readonly User?: string;
+  readonly WorkingDir: string;
   readonly Volumes: Readonly<Record<string, unknown>>;
 }
 

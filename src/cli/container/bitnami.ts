@@ -27,7 +27,7 @@ export const bitnami: Image = {
     });
     const when = (isSet: boolean, settings: Setup["settings"]) => (isSet ? settings : []);
     const tls = (key: string, prefix: string): Setup["settings"] => [
-      [`${key}.clientAuth`, get(`${prefix}_AUTH`)],
+      [`${key}.clientAuth`, get(key === "ssl" ? "ZOO_TLS_CLIENT_AUTH" : "ZOO_TLS_QUORUM_CLIENT_AUTH")],
       ...["keyStore", "trustStore"].flatMap((store): Setup["settings"] => [
         [`${key}.${store}.location`, get(`${prefix}_${store.toUpperCase()}_FILE`)],
         [`${key}.${store}.password`, get(`${prefix}_${store.toUpperCase()}_PASSWORD`)],
@@ -101,6 +101,8 @@ export const bitnami: Image = {
       environment: { ZK_SERVER_HEAP: get("ZOO_HEAP_SIZE"), ZOETROPE_LOG_LEVEL: logLevelOf(get("ZOO_LOG_LEVEL")) },
       demands: {
         ZOO_SERVERS: ({ standalone }) => !standalone || servers.length < 2,
+        ZOO_ENABLE_AUTH: ({ saslUsers, kerberos, enforcedAuthSchemes }) =>
+          !hasLogins || ((saslUsers ?? kerberos) !== null && (admitsAll || enforcedAuthSchemes.length > 0)),
         ZOO_ENABLE_QUORUM_AUTH: ({ quorumAuth }) => !hasQuorumLogins || quorumAuth !== null,
         ZOO_TLS_CLIENT_ENABLE: (config) => !hasTls || config.secureClientPort !== null || config.clientPortUnification,
         ZOO_TLS_QUORUM_ENABLE: (config) => !hasQuorumTls || config.sslQuorum || config.portUnification,

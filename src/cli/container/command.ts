@@ -51,6 +51,10 @@ function setUp(name: string | undefined, onlyOfficial: boolean): void {
   const image = name === undefined ? chooseImage(images, variables) : images.find((one) => one.name === name);
   if (image === undefined) throw new UsageError(`There is no image ${name}; expected official, bitnami or confluent.`);
   if (onlyOfficial && image.name !== "official") return;
+  if (name === undefined && !onlyOfficial)
+    process.stderr.write(
+      `The variables are read as those of the ${image.name} image; ZOETROPE_IMAGE can name another.\n`,
+    );
   const setup = image.setUp(variables);
   const others = images.filter((one) => one !== image);
   const { configFile, dataDir, environment, user, warnings } = prepare(image, others, variables, setup);
@@ -59,7 +63,9 @@ function setUp(name: string | undefined, onlyOfficial: boolean): void {
     const args = [process.argv[1]!, "container", "--protect", configFile];
     spawn(process.execPath, args, { stdio: ["ignore", "ignore", "inherit"], detached: true }).unref();
   }
-  const exported = { ...environment, ZOETROPE_RUN_AS: user === null ? "" : `${user.uid}:${user.gid}` };
+  // Another command may name its own configuration. If it does not, zkEnv.sh finds this one.
+  const ZOOCFG = onlyOfficial ? undefined : configFile;
+  const exported = { ...environment, ZOOCFG, ZOETROPE_RUN_AS: user === null ? "" : `${user.uid}:${user.gid}` };
   for (const [key, value] of Object.entries(exported))
     if (value !== undefined) process.stdout.write(`export ${key}='${value.replaceAll("'", "'\\''")}'\n`);
 }

@@ -1,8 +1,12 @@
 /** The variables of the image `confluentinc/cp-zookeeper`. */
+import { readIfThere } from "../../host/disk/files.ts";
 import { KEY_NAMES } from "../../server/config/keys/config-keys.ts";
+import { parseProperties } from "../../server/config/properties.ts";
 import { type Image, logLevelOf, refusal } from "./image.ts";
 
 const PREFIX = "ZOOKEEPER_";
+/** The original has this file, and commands append settings to it. */
+const TEMPLATE = "/etc/confluent/docker/zookeeper.properties.template";
 const LOG_DIR = "/var/lib/zookeeper/log";
 
 const squeezed = (name: string): string => name.replace(/[._]/g, "").toLowerCase();
@@ -28,7 +32,8 @@ const KEYS = new Map([
 export const confluent: Image = {
   name: "confluent",
   configFile: "/etc/kafka/zookeeper.properties",
-  overwrites: true,
+  // Between the scripts `configure` and `launch`, a command may have added to the file.
+  overwrites: process.env["ZOETROPE_CONFIGURED"] === undefined,
   dataDir: "/var/lib/zookeeper/data",
   user: { uid: 1000, gid: 1000 },
 
@@ -50,8 +55,11 @@ export const confluent: Image = {
       const key = provider === undefined ? KEYS.get(squeezed(rest)) : `authProvider.${provider.toLowerCase()}`;
       return key === undefined ? [] : [[key, variables.get(name)] as const];
     });
-    // Kafka's scripts read it for their own login.
-    get("SASL_ENABLED");
+    // These are frequent, and mean nothing to a server.
+    for (const name of ["SASL_ENABLED", "SASL_CLIENT", "PEER_PORT"]) get(name);
+    const added = readIfThere(TEMPLATE) ?? "";
+    if (/\{[{%]/.test(added))
+      throw refusal(`${TEMPLATE} may only have lines to add to the settings, and no placeholders.`);
     return {
       myid,
       settings: [
@@ -63,8 +71,9 @@ export const confluent: Image = {
         ...servers,
         ...numbered("GROUPS", "group"),
         ...numbered("WEIGHTS", "weight"),
+        ...parseProperties(added).map(({ key, value }) => [key, value] as const),
       ],
-      flags: ["KAFKA_OPTS", "EXTRA_ARGS"].map((name) => variables.get(name) ?? ""),
+      flags: variables.names(/^(KAFKA_(\w+_)?OPTS|EXTRA_ARGS)$/).map((name) => variables.get(name) ?? ""),
       environment: { ZOETROPE_LOG_LEVEL: logLevelOf(get("LOG4J_ROOT_LOGLEVEL")) },
       demands: { ZOOKEEPER_SERVERS: ({ standalone }) => !standalone || servers.length < 2 },
     };

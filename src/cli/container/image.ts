@@ -71,7 +71,7 @@ export class Variables {
 
   /** The variables for ZooKeeper that nobody has asked for. */
   get unused(): string[] {
-    return this.names(/^(ZOO|ZOOKEEPER|KAFKA)_/).filter((name) => !this.#asked.has(name));
+    return this.names(/^(ZOO_|ZOOKEEPER_|KAFKA_|EXTRA_ARGS$)/).filter((name) => !this.#asked.has(name));
   }
 }
 

@@ -16,9 +16,8 @@ export const UNPROTECTED = "zoetrope.unprotected";
 
 /** Names of variables that may decide membership, the place of data, or protection. */
 const DECISIVE =
-  /SERVERS|PEER|GROUPS|WEIGHTS|DYNAMIC|CFG|DATA|SSL|TLS|AUTH|SASL|ACL|PASSWORD|SECURE|JAAS_?(CONF|FILE)|KERBEROS|SUPER|_OPTS$/;
-/** These only have such a name. */
-const HARMLESS = /^KAFKA_(HEAP|JMX|LOG4J|GC_LOG|JVM_PERFORMANCE)_OPTS$/;
+  /SERVERS|PEER|GROUPS|WEIGHTS|DYNAMIC|CFG|DATA|SSL|TLS|AUTH|SASL|ACL|PASSWORD|SECURE|JAAS_?(CONF|FILE)|KERBEROS|SUPER/;
+const OWN_JAAS = "// Written from the variables of the container at each start.\n";
 
 export interface Prepared {
   readonly configFile: string;
@@ -37,16 +36,18 @@ export function prepare(image: Image, others: readonly Image[], variables: Varia
   const setting = (key: string) => parseProperties(text).findLast((entry) => entry.key === key)?.value;
   const dataDir = setting("dataDir") ?? image.dataDir;
   const directories = [dataDir, setting("dataLogDir") ?? dataDir];
-  checkPlace(dataDir, image, others);
+  checkPlaces(directories, image, others);
   const myid = (image.overwrites ? setup.myid : undefined) ?? readIfThere(join(dataDir, "myid"))?.trim() ?? setup.myid;
-  const warnings = checkUnused(image, variables, { myid, directories });
+  const warnings = checkUnused(image, variables, { myid, directories, port: setting("clientPort") ?? "2181" });
+  // A later server may join an ensemble whose tree is open on purpose.
+  const isFirst = parseProperties(text).every(({ key }) => !(Number(/^server\.(\d+)$/.exec(key)?.[1]) < Number(myid)));
   const user = process.getuid?.() === 0 ? leaveRoot(image, variables, directories) : null;
 
   const configFile = isMounted ? image.configFile : writeSomewhere(image.configFile, text);
-  const jaasFile = setup.jaas && writeSomewhere(join(dirname(image.configFile), "zoo_jaas.conf"), setup.jaas);
+  const jaasFile = setup.jaas && provideJaas(join(dirname(image.configFile), "zoo_jaas.conf"), setup.jaas);
   try {
     makeDirectory(dataDir);
-    if (setup.owners !== undefined && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED), "");
+    if (setup.owners !== undefined && isFirst && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED), "");
     if (myid !== undefined && readIfThere(join(dataDir, "myid"))?.trim() !== myid)
       writeFileSync(join(dataDir, "myid"), `${myid}\n`);
   } catch (error) {
@@ -54,14 +55,20 @@ export function prepare(image: Image, others: readonly Image[], variables: Varia
       `User ${process.getuid?.()} cannot write to ${dataDir}: ${reason(error)}. Give it the volume, or start as root.`,
     );
   }
-  const flags = [...(setup.flags ?? []), ...(jaasFile ? [`-Djava.security.auth.login.config=${jaasFile}`] : [])];
-  process.env["SERVER_JVMFLAGS"] = [variables.peek("SERVER_JVMFLAGS") ?? "", ...flags].join(" ").trim();
+  // The operator's java.env may assign the other variables, and flags in them have precedence.
+  const flags = [
+    jaasFile && `-Djava.security.auth.login.config=${jaasFile}`,
+    variables.peek("JDK_JAVA_OPTIONS"),
+    ...(setup.flags ?? []),
+  ];
+  const JDK_JAVA_OPTIONS = flags.filter(Boolean).join(" ");
+  Object.assign(process.env, { JDK_JAVA_OPTIONS });
   const { config } = loadConfig(configFile, jvmFlagsFor(configFile, []).properties);
   for (const [name, isMet] of Object.entries(setup.demands))
     if (!isMet(config))
       throw refusal(`${configFile} does not do what ${name} asks for. Change that file, or remove one of the two.`);
   leaveLink(configFile);
-  const environment = { ...setup.environment, ZOOCFG: configFile, SERVER_JVMFLAGS: process.env["SERVER_JVMFLAGS"] };
+  const environment = { ...setup.environment, JDK_JAVA_OPTIONS };
   return { configFile, dataDir, environment, user, warnings };
 }
 
@@ -73,26 +80,33 @@ function textOf(settings: Setup["settings"]): string {
 }
 
 /** A server must not start empty beside data that it does not see. */
-function checkPlace(dataDir: string, image: Image, others: readonly Image[]): void {
-  if (hasData(dataDir)) return;
-  const elsewhere = [image, ...others].find((one) => hasData(one.dataDir));
+function checkPlaces(directories: readonly string[], image: Image, others: readonly Image[]): void {
+  const [dataDir = ""] = directories;
+  const elsewhere = hasData(dataDir) ? undefined : [image, ...others].find((one) => hasData(one.dataDir));
   if (elsewhere !== undefined)
     throw refusal(
       `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. Move or remove that data.`,
     );
-  const own = volumeOf(dataDir);
-  const outer = own?.isAnonymous ? volumeOf(dirname(own.at)) : null;
-  // The original of Confluent's image hides that volume too.
-  if (outer !== null && image.name !== "confluent")
-    throw refusal(
-      `An anonymous volume at ${own!.at} hides that part of the volume at ${outer.at}. Mount it at ${own!.at} too.`,
-    );
+  // The original of Confluent's image hides such a volume too.
+  for (const directory of image.name === "confluent" ? [] : directories) {
+    const own = volumeOf(directory);
+    const outer = own?.isAnonymous && !hasData(directory) ? volumeOf(dirname(own.at)) : null;
+    if (outer !== null)
+      throw refusal(
+        `An anonymous volume at ${own!.at} hides that part of the volume at ${outer.at}. Mount it at ${own!.at} too.`,
+      );
+  }
+}
+
+/** A file that the operator has put there is used instead. */
+function provideJaas(file: string, text: string): string {
+  return readIfThere(file)?.startsWith(OWN_JAAS) === false ? file : writeSomewhere(file, OWN_JAAS + text);
 }
 
 function checkUnused(
   image: Image,
   variables: Variables,
-  now: { myid: string | undefined; directories: string[] },
+  now: { myid: string | undefined; directories: string[]; port: string },
 ): string[] {
   // Our image sets these for the official one.
   const preset = (name: string) => variables.peek(name) === { ZOO_DATA_DIR: "/data", ZOO_CONF_DIR: "/conf" }[name];
@@ -102,17 +116,17 @@ function checkUnused(
   const decides = (name: string): boolean => {
     const value = variables.peek(name)!;
     if (/_(MY|SERVER)_?ID$|^ZOOKEEPER_ID$/.test(name)) return value !== (now.myid ?? "1");
-    return (
-      DECISIVE.test(name) && !HARMLESS.test(name) && !now.directories.includes(value) && !/^(no|false)$/i.test(value)
-    );
+    if (/^(ZOOKEEPER_CLIENT_PORT|ZOO_PORT|ZOO_PORT_NUMBER)$/.test(name))
+      return value !== now.port && !variables.peek("ZOETROPE_IMAGE");
+    if (/_OPTS$|^EXTRA_ARGS$/.test(name)) return /-D(zookeeper|java\.security)\./.test(value);
+    return DECISIVE.test(name) && !now.directories.includes(value) && !/^(no|false)$/i.test(value);
   };
   const decisive = unused.filter(decides);
-  const which = `The variables are read as those of the ${image.name} image`;
   if (decisive.length > 0)
     throw refusal(
-      `${which}, which does not know these: ${decisive.join(", ")}. They may decide membership, the place of data, or protection. Remove them, or set ZOETROPE_IMAGE to official, bitnami or confluent.`,
+      `The ${image.name} image does not know these: ${decisive.join(", ")}. They may decide membership, the place of data, or protection. Remove them, or set ZOETROPE_IMAGE to official, bitnami or confluent.`,
     );
-  return unused.length === 0 ? [] : [`${which}, and these have no effect: ${unused.join(", ")}.`];
+  return unused.length === 0 ? [] : [`These variables have no effect: ${unused.join(", ")}.`];
 }
 
 /** Becomes the user that the original would run as, and gives it the directories. Returns null if that is root. */

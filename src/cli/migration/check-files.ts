@@ -124,20 +124,24 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
       throw new Refusal(`This user cannot write to ${directory}: ${reason(error)}.`);
     }
   }
-  const hasFiles = (directory: string) =>
-    existsSync(directory) && readdirSync(directory).some((name) => /^(log|snapshot)\./.test(name));
-  found.isEmpty = !hasFiles(dirs.snap) && !hasFiles(dirs.log);
+  const has = (directory: string, prefix: "log." | "snapshot.") =>
+    existsSync(directory) && readdirSync(directory).some((name) => name.startsWith(prefix));
+  if (dirs.snap !== dirs.log && (has(dirs.snap, "log.") || has(dirs.log, "snapshot.")))
+    throw new Refusal(`With a dataLogDir, logs belong only into ${dirs.log}, and snapshots only into ${dirs.snap}.`);
+  found.isEmpty = !has(dirs.snap, "snapshot.") && !has(dirs.log, "log.");
   if (found.isEmpty)
     return void found.differs.push(`There is no data in ${config.dataDir}: the server would start empty.`);
-  const missing = [dirs.snap, dirs.log].find((directory) => !existsSync(directory));
-  if (missing !== undefined) throw new Refusal(`${missing} does not exist, and the other directory has files.`);
   checkLogDirectory(dirs, "Is its volume mounted?");
-  await using open = openDirectory(dirs);
-  if ((await open.directory.snapshots()).length === 0) {
+  if (!has(dirs.log, "log."))
+    return void found.differs.push(
+      `There is no log in ${dirs.log}, so all writes after the last snapshot would be missing. Is dataLogDir right?`,
+    );
+  if (!has(dirs.snap, "snapshot.")) {
     if (!config.trustEmptySnapshot)
       throw new Refusal("There are logs and no snapshot. If ZooKeeper 3.4 wrote them, set snapshot.trust.empty=true.");
     return void found.differs.push("There is no snapshot, so the logs were not checked.");
   }
+  await using open = openDirectory(dirs);
   const { zxid, remarks } = await open.directory.treeAt(null);
   found.differs.push(...remarks.map(({ message }) => message));
   found.works.push(`The data in ${config.dataDir} is complete, up to transaction ${formatZxid(zxid)}.`);

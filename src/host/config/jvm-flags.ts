@@ -12,7 +12,9 @@ import { StartError } from "../start-error.ts";
 const FILES = ["environment", "zookeeper-env.sh", "java.env"];
 /** Variables of Apache's scripts that only a JVM could obey. */
 const FOR_JAVA = ["JMXPORT", "ZOOMAIN", "ZOO_LOG4J_PROP"];
-const VARIABLES = ["JVMFLAGS", "SERVER_JVMFLAGS", "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
+/** Later ones have precedence. The JVM itself reads the first two and the last. */
+const FLAGS = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JVMFLAGS", "SERVER_JVMFLAGS", "_JAVA_OPTIONS"];
+const VARIABLES = [...FLAGS, "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
 
 export interface JvmFlags {
   /** Java system properties. */
@@ -27,7 +29,7 @@ export interface JvmFlags {
  */
 export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFlags {
   const env = variablesIn(resolve(dirname(configFile)));
-  const flags = `${env["JVMFLAGS"] ?? ""} ${env["SERVER_JVMFLAGS"] ?? ""}`.split(/\s+/).filter(Boolean);
+  const flags = FLAGS.flatMap((name) => env[name]?.split(/\s+/) ?? []).filter(Boolean);
   if (env["ZOO_DATADIR_AUTOCREATE_DISABLE"]) flags.push("-Dzookeeper.datadir.autocreate=false");
   // Java sets these, and a JAAS file may name them.
   const ofUser = Object.entries({ home: process.env["HOME"], name: process.env["USER"], dir: process.cwd() }).flatMap(

@@ -5,6 +5,7 @@ x-variables: &variables
   ZOO_SERVER_PASSWORDS_FILE: /run/secrets/passwords
   ZOO_CLIENT_USER: solr
   ZOO_CLIENT_PASSWORD: second
+  ZOO_TLS_QUORUM_CLIENT_AUTH: none
   ZOO_ENABLE_QUORUM_AUTH: "yes"
   ZOO_QUORUM_SERVER_USERS: peer
   ZOO_QUORUM_SERVER_PASSWORDS: a"b\c
