@@ -7,7 +7,7 @@ import { Backup } from "../../src/cli/backup/backup.ts";
 import { Refusal } from "../../src/cli/backup/refusal.ts";
 import { writeNewDirectory } from "../../src/cli/backup/restore.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
-import { firstZxidAfter } from "../../src/server/persistence/new-history.ts";
+import { firstZxidAfter, removeEphemerals } from "../../src/server/persistence/new-history.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Random } from "../../src/testing/random.ts";
@@ -79,7 +79,8 @@ export class Disaster {
     const restored = (await unlessRefused(backup.treeAt(at))) === null ? (await backup.treeAt(null)).zxid : at;
     const expected = new Database({ extendedTypes: true });
     for (const txn of committed) if (txn.zxid <= restored) expected.apply(txn);
-    const { database } = await backup.treeAt(restored);
+    const { database, mayLackEphemerals } = await backup.treeAt(restored);
+    if (mayLackEphemerals) for (const one of [database, expected]) removeEphemerals(one, restored);
     if (restored <= committed.at(-1)!.zxid && !database.agreesWith(expected.digest!))
       return `The backup's tree at ${formatZxid(restored)} is not the one that was committed.`;
 

@@ -46,6 +46,11 @@ export interface TreeAt {
   readonly zxid: Zxid;
   /** The snapshot from which it was built; later txns came from the logs. */
   readonly snapshot: string;
+  /**
+   * Whether ephemeral nodes may be missing, which a restore removes anyway. A snapshot without a digest may show a later
+   * closeSession whose list of nodes was too long for its txn.
+   */
+  readonly mayLackEphemerals: boolean;
   /** Messages for the operator: snapshots that could not be used, digests that differ. */
   readonly remarks: readonly Report[];
 }
@@ -233,7 +238,8 @@ export class DataDirectory {
         continue;
       }
       remarks.push(...ofReplay, ...(await this.#doubtsAbout(limit)));
-      return { database, zxid: database.lastProcessedZxid, snapshot: file.name, remarks };
+      const mayLackEphemerals = verdict.digest === null && limit < last;
+      return { database, zxid: database.lastProcessedZxid, snapshot: file.name, mayLackEphemerals, remarks };
     }
     const oldest = snapshots.at(-1);
     const known = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;

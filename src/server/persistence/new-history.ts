@@ -50,10 +50,14 @@ export interface NewHistoryOptions {
   readonly done: (failure: StorageFailure | null) => void;
 }
 
-export function beginHistory({ disk, database, zxid, environment, done }: NewHistoryOptions): void {
-  const epochs = new EpochFiles(disk, done);
+export function removeEphemerals(database: Database, zxid: Zxid): void {
   for (const owner of [...database.ephemeralOwners()])
     for (const path of database.ephemeralsOf(owner)) database.edits.delete(path, zxid);
+}
+
+export function beginHistory({ disk, database, zxid, environment, done }: NewHistoryOptions): void {
+  const epochs = new EpochFiles(disk, done);
+  removeEphemerals(database, zxid);
   database.sessions.clear();
   // The members of the new ensemble come from its own configuration.
   database.setConfigText("", 0 as Zxid, 0);
