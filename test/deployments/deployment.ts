@@ -1,4 +1,5 @@
 /** Runs containers of an image, each in namespaces of its own, on a bridge that nothing else can reach. */
+import type { ChildProcess } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   chmodSync,
@@ -11,7 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
-import { execa, type ResultPromise } from "execa";
+import { execa } from "execa";
 import { until } from "../../linearizability/cluster/until.ts";
 import type { ContainerSpec, Mount } from "./descriptions.ts";
 import type { Image } from "./image.ts";
@@ -97,7 +98,7 @@ export class Container {
   /** The exit code. */
   readonly ended: Promise<number | undefined>;
   readonly #spec: ContainerSpec;
-  readonly #process: ResultPromise;
+  readonly #process: Pick<ChildProcess, "pid" | "exitCode" | "kill">;
   /** The beginning of a command in the container. */
   readonly #asUser: readonly string[];
 

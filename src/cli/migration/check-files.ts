@@ -12,7 +12,6 @@ import { reason } from "../../host/start-error.ts";
 import { certificateFits } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
-import { wildcardAsNull } from "../../server/config/ensemble/server-address.ts";
 import { openDirectory } from "../backup/commands/places.ts";
 import { Refusal } from "../backup/refusal.ts";
 
@@ -104,7 +103,7 @@ function readStores(config: ServerConfig, prefix: "ssl." | "ssl.quorum.", found:
     `The stores of ${prefix}* have a key for ${subject}; trusted certificates: ${(ca as string[]).length}.`,
   );
   const host = config.servers.find(({ id }) => id === config.serverId)?.host ?? "0.0.0.0";
-  if (prefix === "ssl." || !config.sslQuorum || !settings.hostnameVerification || wildcardAsNull(host) === null) return;
+  if (prefix === "ssl." || !config.sslQuorum || !settings.hostnameVerification || /^[0.:]+$/.test(host)) return;
   const misfit = certificateFits(own.toLegacyObject(), [host]);
   if (misfit === undefined) return;
   const unless = isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
