@@ -45,8 +45,12 @@ class Resolver {
     const { operations } = this.#history;
     const { session, type } = this.#headers;
     const global = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
+    // A server in read-only mode creates local sessions, whatever the setting.
+    const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
+    const ofReadOnly = new Set(readOnly.map((line) => operations.sessions.index(line.session)));
+    const isLocal = (index: number) => (localSessions || ofReadOnly.has(index)) && !global.has(index);
     const closesLocally = (i: number): boolean =>
-      localSessions && operations.op[i] === Op.closeSession && !global.has(operations.session[i]!);
+      operations.op[i] === Op.closeSession && isLocal(operations.session[i]!);
     const open: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
