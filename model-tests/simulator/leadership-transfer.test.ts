@@ -333,3 +333,22 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
   expect(world.leader()).toBe(leader);
   expect(await world.get(world.client({ servers: `${leader.name}:2181` }).create("/still", ""))).toBe("/still");
 });
+
+test("all writes that have waited for a transfer that fails take effect, in order", async () => {
+  const world = new World({ seed: 1, servers: 3 });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  const leader = world.leader()!;
+  const zk = world.client({ servers: `${leader.name}:2181` });
+  await world.get(zk.create("/a"));
+  const successor = world.servers.find((server) => server !== leader)!;
+  order(leader, successor.id);
+  expect(await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100)).toBe(true);
+  successor.pause();
+  const versions: number[] = [];
+  for (let count = 0; count < 3; count++) void zk.setData("/a", "").then(({ version }) => versions.push(version));
+  await world.run(100);
+  expect(versions).toEqual([]);
+  await world.run(600);
+  expect(versions).toEqual([1, 2, 3]);
+});

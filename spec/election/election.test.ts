@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
 import { type ElectionEffect, electionMachine } from "./election.machine.ts";
+import { beats } from "./vote-order.ts";
 
 /** An election of server 1 (of three by default) that records the effects of its chart. */
 function election(options: { self?: number; voters?: number[] } = {}) {
@@ -366,4 +367,18 @@ test("a server whose voters are out of date asks those of the leader, and joins 
   expect(four.asked()).toMatchObject([{ type: "notification.broadcast", to: [1, 3] }]);
   told(3, "FOLLOWING");
   expect(four.asked()).toEqual([{ type: "election.decided", vote: vote(2) }]);
+});
+
+test("a server that hears of a leader outside its configuration asks that leader", () => {
+  const one = election();
+  one.look();
+  one.asked();
+  const quorum = { voters: [2, 3, 4] as ServerId[] };
+  one.chart.send({ type: "NOTIFICATION", from: 2 as ServerId, vote: vote(4), state: "FOLLOWING", quorum });
+  expect(one.asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
+});
+
+test("a voter without weight wins against nobody", () => {
+  const quorum = { voters: [1, 2] as ServerId[], groups: [[1, 2] as ServerId[]], weights: { 1: 1, 2: 0 } };
+  expect(beats(quorum, vote(2, 9), vote(1))).toBe(false);
 });

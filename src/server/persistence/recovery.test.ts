@@ -432,3 +432,11 @@ describe("epoch files:", () => {
     }
   });
 });
+
+test("a snapshot of several megabytes is loaded without the log", () => {
+  const server = StorageHarness.fresh();
+  server.logDurably(1, 4, 600_000);
+  server.takeSnapshot();
+  server.disk.remove("snap", "snapshot.0");
+  expect(server.restarted().treeState).toBe(server.treeState);
+});

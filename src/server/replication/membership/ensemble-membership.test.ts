@@ -28,3 +28,13 @@ test("an edited dynamic file gets a higher version than the reconfig that wrote 
   membership.establish(0x200000000 as Zxid);
   expect(membership.text).toBe(configuration(3, "200000000"));
 });
+
+test("a learner that has promised a joint epoch needs all of its leader's configurations, also after a restart", () => {
+  const leader = edited(configuration(3, "0"));
+  leader.recovered('[{"voters":[1]}]');
+  const learner = edited(configuration(3, "0"));
+  learner.follows(leader.newLeaderText);
+  const restarted = edited(configuration(3, "0"));
+  restarted.recovered(learner.noteFor("learner"));
+  expect(restarted.quorum).toEqual({ voters: [3], also: [{ voters: [1] }] });
+});
