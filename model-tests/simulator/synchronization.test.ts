@@ -291,6 +291,9 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   const { member } = world.server(3).server!;
   const early = world.client({ servers: "s3:2181", timeoutMs: 1000 });
   await world.get(early.create("/a"));
+  // The truncation then loads a snapshot with a digest.
+  for (let count = 0; count < 10; count++) await world.get(early.setData("/a", ""));
+  await world.run(100);
   for (const other of ["s1", "s2"]) {
     world.network.cut("s3", other);
     world.network.cut(other, "s3");
@@ -301,5 +304,8 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", ""));
   world.network.heal();
   expect(await world.until(() => member.peer.matches("following.synchronization.awaitingUpToDate"), 10_000)).toBe(true);
-  expect(world.server(3).server!.database.exact).toBe(false);
+  const { database } = world.server(3).server!;
+  expect(database.exact).toBe(false);
+  await serving(world, world.servers);
+  expect(database.exact).toBe(true);
 });
