@@ -74,5 +74,8 @@ test("persistent watches are registered without reporting earlier changes", () =
     () => expect.unreachable(),
   );
   pieces.next();
-  expect([watches.has(client, "/p", "persistent"), watches.has(client, "/r", "persistentRecursive")]).toEqual([true, true]);
+  expect([watches.has(client, "/p", "persistent"), watches.has(client, "/r", "persistentRecursive")]).toEqual([
+    true,
+    true,
+  ]);
 });
