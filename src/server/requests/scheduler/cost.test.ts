@@ -368,7 +368,7 @@ describe("limits of memory:", () => {
     const client = new StandaloneServer().connect();
     client.one(...op.create("/big", { data: Buffer.alloc(MIB - 1000) }));
     const ops = (count: number) => Array.from({ length: count }, () => op.getData("/big"));
-    expect(client.one(...op.multi(ops(1500), OpCode.multiRead)).err).toBe(ErrorCode.MARSHALLINGERROR);
+    expect(client.one(...op.multi(ops(1500), OpCode.multiRead)).err).toBe(ErrorCode.CONNECTIONLOSS);
     expect(client.one(...op.multi(ops(3), OpCode.multiRead)).err).toBe(ErrorCode.OK);
   });
 
