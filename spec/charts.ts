@@ -15,6 +15,7 @@ import { observedServerMachine } from "./ensemble/observed-server.machine.ts";
 import { reconfigMachine } from "./ensemble/reconfig.machine.ts";
 import {
   CLIENT_CONNECTION_EVENTS,
+  CONTENDER_EVENTS,
   ELECTION_EVENTS,
   type EventSource,
   FORWARDED_WRITE_EVENTS,
@@ -31,6 +32,7 @@ import {
   TRANSFER_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
+import { contenderMachine } from "./recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "./serving/forwarded-write.machine.ts";
 import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
@@ -137,5 +139,11 @@ export const charts: readonly Chart[] = [
     title: "A client's session, across all its connections.",
     machine: clientConnectionMachine,
     sources: CLIENT_CONNECTION_EVENTS,
+  },
+  {
+    role: "Client",
+    title: "A contender for a lock, a permit or a leadership; one per call of such a recipe.",
+    machine: contenderMachine,
+    sources: CONTENDER_EVENTS,
   },
 ];

@@ -2,6 +2,7 @@
  * The source of each event in the charts, which determines its colour in diagrams. A new event without a source does
  * not compile.
  */
+
 import type { ClientConnectionEvent } from "./connection/client-connection.machine.ts";
 import type { ServerConnectionEvent } from "./connection/server-connection.machine.ts";
 import type { ElectionEvent } from "./election/counting.ts";
@@ -11,6 +12,7 @@ import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
 import type { ReconfigEvent } from "./ensemble/reconfig.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
+import type { ContenderEvent } from "./recipes/contender.machine.ts";
 import type { ForwardedWriteEvent } from "./serving/forwarded-write.machine.ts";
 import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
@@ -255,8 +257,24 @@ export const CLIENT_CONNECTION_EVENTS: Sources<ClientConnectionEvent> = {
   AUTH_REFUSED: "wire",
   PROTOCOL_VIOLATED: "wire",
   BACKOFF_PASSED: "clock",
+  EXPIRY_PASSED: "clock",
+  RENEWAL_REQUESTED: "inside",
   WRITABLE_SERVER_FOUND: "wire",
   SERVERS_CHANGED: "inside",
   CLOSE_REQUESTED: "inside",
   SESSION_CLOSED: "wire",
+};
+
+export const CONTENDER_EVENTS: Sources<ContenderEvent> = {
+  CREATED: "wire",
+  ANSWER_LOST: "wire",
+  NODES_REMOVED: "wire",
+  TURN_CAME: "wire",
+  CONFIRMED: "wire",
+  NODE_DELETED: "wire",
+  DISCONNECTED: "wire",
+  SESSION_ENDED: "wire",
+  REFUSED: "wire",
+  RELEASE_REQUESTED: "inside",
+  CLIENT_ENDED: "inside",
 };

@@ -131,8 +131,8 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
   },
   (zk, run) => {
     const plain = zk.removeWatches.bind(zk);
-    zk.removeWatches = (path, type = "any", watcher) =>
-      run("removeWatches", { path, type }, () => plain(path, type, watcher), nothing);
+    zk.removeWatches = (path, type = "any", watcher, options) =>
+      run("removeWatches", { path, type }, () => plain(path, type, watcher, options), nothing);
   },
 ];
 

@@ -107,7 +107,17 @@ export class RecordedClient {
     const report: Reporter = ({ level, message, data }) => {
       if (level === "error") this.#broken = String(data?.["reason"] ?? message);
     };
-    this.zk = connect(addresses, { timeoutMs, readOnly, world, observer, report, backoff: BACKOFF });
+    // A lane of the history is one session, and the checker holds the servers to what they say of its expiry.
+    const oneSession = { renewSession: false, localExpiry: false };
+    this.zk = connect(addresses, {
+      ...oneSession,
+      sessionTimeoutMs: timeoutMs,
+      readOnly,
+      world,
+      observer,
+      report,
+      backoff: BACKOFF,
+    });
     for (const wrap of CLIENT_OPERATIONS) wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
   }
 

@@ -53,7 +53,13 @@ export class Disaster {
     const cluster = this.#cluster;
     const { time, servers } = cluster;
     const { addresses } = await cluster.network.openClientLinks();
-    const open = () => connect(addresses, { timeoutMs: 30_000, world: cluster.clientWorld(addresses) });
+    const open = () =>
+      connect(addresses, {
+        sessionTimeoutMs: 30_000,
+        renewSession: false,
+        localExpiry: false,
+        world: cluster.clientWorld(addresses),
+      });
     const old = open();
     await old.create(`${LOCK}-before`, null, { ephemeral: true });
     const moment = old.lastZxid as Zxid;

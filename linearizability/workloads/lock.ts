@@ -1,5 +1,5 @@
 /** Locks (the client's recipe): the client that holds /lock/<name> writes to /guarded/<name>. */
-import { acquireLock, type Lease } from "../../src/client/recipes/lock.ts";
+import { acquireLock, type Lease } from "../../src/client/recipes/index.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { attempt, prepare, several, type Workload, type WorkloadContext } from "./workload-context.ts";
 

@@ -74,7 +74,9 @@ export class World extends SimEnsemble {
     this.#clients++;
     const host = options.name ?? `c${this.#clients}`;
     return connect(options.servers ?? this.connectString, {
-      timeoutMs: options.timeoutMs ?? 10_000,
+      renewSession: false,
+      localExpiry: false,
+      sessionTimeoutMs: options.timeoutMs ?? 10_000,
       readOnly: options.readOnly ?? false,
       shuffle: false,
       world: this.clientWorld({ host: () => host }),

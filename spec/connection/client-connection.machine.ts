@@ -3,10 +3,11 @@
  * ClientCnxn.States of Apache ZooKeeper. Diagram: client-connection.
  *
  * Two timers run while a connection serves: a ping every T/3 keeps the session alive, and 2T/3 after the *last answer*
- * the client changes its server, which leaves T/3 to reach another one before the session expires. Only a server's
- * answer can end a session here (S9): a client that is merely disconnected keeps trying.
+ * the client changes its server, which leaves T/3 to reach another one before the session expires. If none answers
+ * until 4T/3, the client gives the session up (ZOOKEEPER-4508); the servers may not have closed it yet.
  *
  * Differences from Apache ZooKeeper:
+ * - An expired client can begin a new session.
  * - `handshaking`, `disconnected` and `closing` are states; ClientCnxn uses flags and queues.
  * - Requests made while there is no connection wait for one full round through the servers before they fail;
  *   ClientCnxn fails them at the first server that cannot be reached. A request that was sent never waits.
@@ -48,6 +49,10 @@ export type ClientConnectionEvent =
   /** Invalid data from the server: a bad length, a reply out of order, or a malformed record. */
   | { readonly type: "PROTOCOL_VIOLATED" }
   | { readonly type: "BACKOFF_PASSED" }
+  /** No server has answered for 4T/3. */
+  | { readonly type: "EXPIRY_PASSED" }
+  /** The application wants a new session after each expiry. */
+  | { readonly type: "RENEWAL_REQUESTED" }
   /** While read-only: another server reports that it accepts writes. */
   | { readonly type: "WRITABLE_SERVER_FOUND" }
   /** The application has replaced the list. `serverRemains`: whether the present server is in the new one. */
@@ -73,11 +78,16 @@ export type ClientConnectionEffect =
   /** Ask the next server in the list whether it accepts writes (`isro`). */
   | { readonly type: "writable.search" }
   | { readonly type: "closeSession.send" }
-  /** Reject every request that waits for a reply or for a connection, in the order of the calls. */
+  /** Reject the requests that wait for a reply or for a connection, in order, except those that may be tried again. */
   | { readonly type: "requests.fail"; readonly failure: RequestFailure }
   /** Send BACKOFF_PASSED after a random delay that grows with the number of attempts. */
   | { readonly type: "backoff.start"; readonly attempts: number }
   | { readonly type: "backoff.stop" }
+  /** Send EXPIRY_PASSED so long after the last answer, unless the application leaves expiry to the servers. */
+  | { readonly type: "expiry.start"; readonly afterMs: number }
+  | { readonly type: "expiry.stop" }
+  /** The next ConnectRequest asks for a new session. */
+  | { readonly type: "session.forget" }
   /** Notify the application of the new state. */
   | { readonly type: "state.announce" };
 
@@ -105,6 +115,12 @@ const attemptFailed = [
 const closedUnanswered = {
   target: "#client-connection.closed",
   actions: { type: "effect", params: fail("CONNECTIONLOSS") },
+} as const;
+
+const startExpiry = {
+  type: "effect",
+  params: ({ context }: { context: ClientConnectionContext }) =>
+    ({ type: "expiry.start", afterMs: Math.floor((context.timeoutMs * 4) / 3) }) as const,
 } as const;
 
 const clientSetup = setup({
@@ -149,6 +165,7 @@ const life = clientSetup.createStateConfig({
         },
         SOCKET_CLOSED: attemptFailed,
         PROTOCOL_VIOLATED: attemptFailed,
+        EXPIRY_PASSED: "expired",
         // There is no session yet, or one that will expire by itself because this server has not continued it.
         CLOSE_REQUESTED: "closed",
       },
@@ -207,8 +224,9 @@ const life = clientSetup.createStateConfig({
       initial: "beating",
       entry: [
         assign({ attempts: 0 }),
-        { type: "effect", params: [{ type: "state.announce" }, { type: "session.resume" }] },
+        { type: "effect", params: [{ type: "expiry.stop" }, { type: "state.announce" }, { type: "session.resume" }] },
       ],
+      exit: startExpiry,
       after: { silence: connectionLost },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.send" } } },
@@ -246,8 +264,9 @@ const life = clientSetup.createStateConfig({
       initial: "searching",
       entry: [
         assign({ attempts: 0 }),
-        { type: "effect", params: [{ type: "state.announce" }, { type: "session.resume" }] },
+        { type: "effect", params: [{ type: "expiry.stop" }, { type: "state.announce" }, { type: "session.resume" }] },
       ],
+      exit: startExpiry,
       after: { silence: connectionLost },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.send" } } },
@@ -297,12 +316,13 @@ const life = clientSetup.createStateConfig({
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.hold" } } },
         BACKOFF_PASSED: "connecting",
+        EXPIRY_PASSED: "expired",
         CLOSE_REQUESTED: "closed",
       },
     },
     closing: {
       description: "closeSession is sent. Replies to earlier requests still arrive.",
-      entry: { type: "effect", params: { type: "closeSession.send" } },
+      entry: { type: "effect", params: [{ type: "expiry.stop" }, { type: "closeSession.send" }] },
       after: { oneThird: closedUnanswered },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.refuseClosed" } } },
@@ -323,7 +343,7 @@ const life = clientSetup.createStateConfig({
       description: "The application has closed the session.",
       entry: {
         type: "effect",
-        params: [{ type: "socket.drop" }, fail("CLOSING"), { type: "state.announce" }],
+        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("CLOSING"), { type: "state.announce" }],
       },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.refuseClosed" } } },
@@ -331,13 +351,15 @@ const life = clientSetup.createStateConfig({
       },
     },
     expired: {
-      description: "The session has expired; its ephemeral nodes and watches are deleted.",
+      description:
+        "A server has refused the session, or none has answered for 4T/3. Its ephemeral nodes and watches are lost.",
       entry: {
         type: "effect",
-        params: [{ type: "socket.drop" }, fail("SESSIONEXPIRED"), { type: "state.announce" }],
+        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("SESSIONEXPIRED"), { type: "state.announce" }],
       },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.refuseExpired" } } },
+        RENEWAL_REQUESTED: { target: "disconnected", actions: { type: "effect", params: { type: "session.forget" } } },
         CLOSE_REQUESTED: "closed",
       },
     },
@@ -345,7 +367,7 @@ const life = clientSetup.createStateConfig({
       description: "A server has refused the credentials. Further requests would run without them.",
       entry: {
         type: "effect",
-        params: [{ type: "socket.drop" }, fail("AUTHFAILED"), { type: "state.announce" }],
+        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("AUTHFAILED"), { type: "state.announce" }],
       },
       on: {
         SEND: { actions: { type: "hot", params: { handler: "client.refuseAuthFailed" } } },

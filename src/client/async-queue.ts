@@ -1,51 +1,59 @@
-interface Waiting<T> {
-  resolve(result: IteratorResult<T>): void;
-  reject(error: unknown): void;
+/** A `for await` loop over values that keep coming. Leaving it, `return` and `await using` end it. */
+export interface Loop<T> extends AsyncIterableIterator<T>, AsyncDisposable {
+  return(): Promise<IteratorResult<T>>;
+  [Symbol.asyncIterator](): Loop<T>;
 }
 
-/** A queue of values for a `for await` loop: values that arrive between two iterations are kept. */
-export class AsyncQueue<T> implements AsyncIterableIterator<T>, AsyncDisposable {
+/** A queue of values for a `for await` loop: values that arrive between two iterations are kept. @internal */
+export class AsyncQueue<T> implements Loop<T> {
   readonly #items: T[] = [];
-  readonly #stop: () => void | Promise<void>;
-  #waiting: Waiting<T> | null = null;
+  readonly #stop: () => void;
+  readonly #wait: (arrival: Promise<void>) => Promise<void>;
+  readonly #waiting: (() => void)[] = [];
   #end: { readonly error: unknown } | null = null;
 
-  /** @param stop called once, when the consumer leaves the loop */
-  constructor(stop: () => void | Promise<void>) {
+  /**
+   * @param stop called once, when the consumer leaves the loop
+   * @param wait wraps each wait of the consumer
+   */
+  constructor(stop: () => void, wait = (arrival: Promise<void>) => arrival) {
     this.#stop = stop;
+    this.#wait = wait;
   }
 
   push(item: T): void {
     if (this.#end !== null) return;
-    if (this.#waiting === null) this.#items.push(item);
-    else this.#answer((waiting) => waiting.resolve({ done: false, value: item }));
+    this.#items.push(item);
+    this.#waiting.shift()?.();
   }
 
   /** Ends the loop, with an error if given, after the remaining values were consumed. */
   end(error?: unknown): void {
-    if (this.#end !== null) return;
-    this.#end = { error };
-    if (this.#waiting !== null) this.#answer((waiting) => this.next().then(waiting.resolve, waiting.reject));
+    this.#end ??= { error };
+    for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  next(): Promise<IteratorResult<T>> {
-    if (this.#items.length > 0) return Promise.resolve({ done: false, value: this.#items.shift() as T });
-    const end = this.#end;
-    if (end === null) {
-      return new Promise((resolve, reject) => {
-        this.#waiting = { resolve, reject };
-      });
-    }
+  /** Ends the loop at once. */
+  abort(error?: unknown): void {
+    this.#items.length = 0;
+    this.end(error);
+  }
+
+  async next(): Promise<IteratorResult<T>> {
+    while (this.#items.length === 0 && this.#end === null)
+      await this.#wait(new Promise((resolve) => this.#waiting.push(resolve)));
+    if (this.#items.length > 0) return { done: false, value: this.#items.shift() as T };
+    const error = this.#end?.error;
     // An error is thrown once.
     this.#end = { error: undefined };
-    return end.error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(end.error);
+    if (error !== undefined) throw error;
+    return { done: true, value: undefined };
   }
 
   async return(): Promise<IteratorResult<T>> {
     const isOpen = this.#end === null;
-    this.#items.length = 0;
-    this.end();
-    if (isOpen) await this.#stop();
+    this.abort();
+    if (isOpen) this.#stop();
     return { done: true, value: undefined };
   }
 
@@ -55,11 +63,5 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T>, AsyncDisposable 
 
   [Symbol.asyncIterator](): this {
     return this;
-  }
-
-  #answer(settle: (waiting: Waiting<T>) => void): void {
-    const waiting = this.#waiting;
-    this.#waiting = null;
-    if (waiting !== null) settle(waiting);
   }
 }

@@ -15,7 +15,16 @@ import { ZooKeeper } from "./zookeeper.ts";
 
 export interface ClientOptions {
   /** Requested session timeout in ms; the server limits it to its own bounds. Default 30000. */
-  readonly timeoutMs?: number;
+  readonly sessionTimeoutMs?: number;
+  /** Whether a new session follows an expired one. If not, the client ends. Default true, except with `session`. */
+  readonly renewSession?: boolean;
+  /**
+   * Whether the client gives up a session after 4/3 of its timeout without an answer. If not, only a server can tell
+   * it that the session has expired, and the session survives an outage of the whole ensemble. Default true.
+   */
+  readonly localExpiry?: boolean;
+  /** Whether calls wait for a connection however long it takes, as in node-zookeeper-client. @internal */
+  readonly holdsRequests?: boolean;
   /** Whether to accept a server without a quorum, for reads. Default false. */
   readonly readOnly?: boolean;
   /** Whether to try the servers in random order. Default true. */
@@ -47,10 +56,15 @@ const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 25, longestMs: 1000 };
 /**
  * Connects in the background; operations can be called at once.
  * @param connectString `host:port,host:port/chroot`
- * @throws BadArguments if the connect string is invalid, or `tls` has `pfx`
+ * @throws BadArguments if the connect string or an option is invalid
  */
 export function connect(connectString: string, options: ClientOptions = {}): ZooKeeper {
   const { servers, chroot } = parseConnectString(connectString);
+  if ("timeoutMs" in options)
+    throw new BadArguments(null, "connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })");
+  const { sessionTimeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  if (!Number.isInteger(sessionTimeoutMs) || sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31)
+    throw new BadArguments(null, `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`);
   if (options.tls != null && "pfx" in options.tls && options.tls.pfx !== undefined)
     throw new BadArguments(
       null,
@@ -65,7 +79,10 @@ export function connect(connectString: string, options: ClientOptions = {}): Zoo
       servers,
       shuffle: options.shuffle ?? true,
       chroot,
-      timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
+      timeoutMs: sessionTimeoutMs,
+      renews: options.renewSession ?? options.session === undefined,
+      expiresLocally: options.localExpiry ?? true,
+      holdsRequests: options.holdsRequests ?? false,
       readOnly: options.readOnly ?? false,
       maxFrameBytes: options.maxFrameBytes ?? DEFAULT_MAX_FRAME_BYTES,
       backoff: options.backoff ?? DEFAULT_BACKOFF,

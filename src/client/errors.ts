@@ -4,9 +4,12 @@ import { ErrorCode } from "../common/protocol/error-codes.ts";
 /** The application closed the client; never sent by a server (ZCLOSING of the C client). */
 export const CLOSING = -116;
 
+/** Registered, so that it is the same in every copy of the client. */
+const BRAND = Symbol.for("zoetrope.error");
+
 /**
  * `code` is the ErrorCode of the reply, `name` its readable form ("NoNode"), `path` the operation's path as passed by
- * the application, if it has one. The message is Java's: `KeeperErrorCode = NoNode for /a`.
+ * the application, if it has one. The message begins like Java's: `KeeperErrorCode = NoNode for /a`.
  */
 export class ZooKeeperError extends Error {
   readonly code: number;
@@ -15,6 +18,8 @@ export class ZooKeeperError extends Error {
    * For a failed multi: the code of each op, which is 0 before the one that failed and RUNTIMEINCONSISTENCY after it.
    */
   readonly results: readonly number[] | null;
+  /** True: a write was sent and not answered, so it may have taken effect, or still may. False: it has not. */
+  outcomeUnknown = false;
 
   constructor(code: number, path: string | null, message?: string, results: readonly number[] | null = null) {
     const text = codeText(code);
@@ -23,24 +28,65 @@ export class ZooKeeperError extends Error {
     this.code = code;
     this.path = path;
     this.results = results;
+    Object.defineProperty(this, BRAND, { value: true });
   }
+
+  /** A test may have two copies of the client: the application's, and that of its test ensemble. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (typeof value !== "object" || value === null || !(BRAND in value)) return false;
+    for (let type = value.constructor; type !== null; type = Object.getPrototypeOf(type))
+      // biome-ignore lint/complexity/noThisInStatic: it is the subclass on the right of `instanceof`
+      if (type.name === this.name) return true;
+    return false;
+  }
+}
+
+/** Marks the error of a write that was sent and not answered. @internal */
+export function withUnknownOutcome(error: ZooKeeperError): ZooKeeperError {
+  const { message, stack } = error;
+  error.outcomeUnknown = true;
+  error.message = `${message}; the write may have taken effect`;
+  if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
+  return error;
 }
 
 /** The connection was lost, or there is none. `cause` has the reason. */
 export class ConnectionLoss extends ZooKeeperError {
-  /** False: the operation was never sent, so it did not take effect. True: it may have taken effect or not. */
-  readonly sent: boolean;
-
-  constructor(path: string | null, sent = true, cause?: unknown) {
+  constructor(path: string | null, cause?: unknown) {
     super(ErrorCode.CONNECTIONLOSS, path);
-    this.sent = sent;
     if (cause !== undefined) this.cause = cause;
   }
 }
-/** The time limit set by the application has passed (`zk.with`). The operation may have taken effect or not. */
+/** `timeoutMs` has passed. If there was no connection, `cause` has the reason. */
 export class OperationTimeout extends ZooKeeperError {
-  constructor(timeoutMs: number | null) {
-    super(ErrorCode.OPERATIONTIMEOUT, null, timeoutMs === null ? undefined : `No answer within ${timeoutMs} ms`);
+  constructor(path: string | null, timeoutMs?: number, cause?: Error) {
+    const what = `Timed out after ${timeoutMs} ms${path === null ? "" : ` for ${path}`}`;
+    const why = cause === undefined ? "" : ` without a connection (${cause.message})`;
+    super(ErrorCode.OPERATIONTIMEOUT, path, timeoutMs === undefined ? undefined : what + why);
+    if (cause !== undefined) this.cause = cause;
+  }
+}
+/** The signal was aborted after a write had been sent. `cause` is the signal's reason, with which other calls reject. */
+export class WriteAborted extends ZooKeeperError {
+  constructor(path: string | null, reason: unknown) {
+    super(ErrorCode.OPERATIONTIMEOUT, path, path === null ? "Aborted" : `Aborted for ${path}`);
+    this.name = "WriteAborted";
+    this.cause = reason;
+  }
+}
+/** A lock, a permit or a leadership was lost; the message says why. */
+export class LeaseLost extends ZooKeeperError {
+  constructor(path: string, why: string) {
+    super(ErrorCode.APIERROR, path, `Lost ${path}: ${why}`);
+    this.name = "LeaseLost";
+  }
+}
+/** A value is not JSON or does not fit its schema. `cause` has the parser's error or the schema's issues. */
+export class InvalidValue extends ZooKeeperError {
+  constructor(path: string, problem: string, cause: unknown) {
+    super(ErrorCode.MARSHALLINGERROR, path, `Invalid value for ${path}: ${problem}`);
+    this.name = "InvalidValue";
+    this.cause = cause;
   }
 }
 /** Another client has taken over the session. */
@@ -56,7 +102,7 @@ export class SessionClosedRequireSaslAuth extends ZooKeeperError {}
 export class ThrottledOp extends ZooKeeperError {}
 /** The server could not decode the request. */
 export class MarshallingError extends ZooKeeperError {}
-/** The session has expired, and its ephemeral nodes are deleted. Create a new client. */
+/** The session has expired, with its ephemeral nodes. Later calls use a new one, unless `renewSession` is false. */
 export class SessionExpired extends ZooKeeperError {}
 /** A server rejected the credentials of `addAuth`. Create a new client. */
 export class AuthFailed extends ZooKeeperError {}
@@ -148,7 +194,7 @@ function codeText(code: number): string {
 export function errorFor(code: number, path: string | null, results: readonly number[] | null = null): ZooKeeperError {
   if (code === ErrorCode.BADARGUMENTS) return new BadArguments(path, undefined, results);
   if (code === ErrorCode.CONNECTIONLOSS) return new ConnectionLoss(path);
-  if (code === ErrorCode.OPERATIONTIMEOUT) return new OperationTimeout(null);
+  if (code === ErrorCode.OPERATIONTIMEOUT) return new OperationTimeout(path);
   const type = kinds.get(code)?.[0] ?? ZooKeeperError;
   return new type(code, path, undefined, results);
 }

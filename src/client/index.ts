@@ -2,6 +2,7 @@
 export type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 export { ErrorCode } from "../common/protocol/error-codes.ts";
 export { OpCode, Perms } from "../common/protocol/opcodes.ts";
+export type { Loop } from "./async-queue.ts";
 export { type ClientOptions, connect } from "./connect.ts";
 export type { ClientPhase } from "./connection/client-phase.ts";
 export type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
@@ -9,12 +10,13 @@ export type { RequestDiagnostics, StateDiagnostics } from "./diagnostics.ts";
 export * from "./errors.ts";
 export type { WatchOptions } from "./events.ts";
 export type { ClientWorld, ServerAddress } from "./io.ts";
-export { type Limits, type RetryPolicy, retryUpTo } from "./limits.ts";
+export type { Limits, WaitOptions } from "./limit.ts";
 export type { ClientObserver, ConnectionInfo, ReplyInfo, RequestInfo } from "./observer.ts";
 export {
   ANY_VERSION,
   CREATOR_ALL_ACL,
   type CreateOptions,
+  type CreateWithParents,
   type Data,
   OPEN_ACL,
   READ_ACL,
@@ -27,6 +29,6 @@ export type { StateListener } from "./session.ts";
 export type { SaslCredentials } from "./system/digest-login.ts";
 export { serversFromDns } from "./system/dns.ts";
 export type { Transaction } from "./transaction.ts";
+export type { Format, NodeValue, StandardSchema, ValueOf } from "./values.ts";
 export type { SessionState, WatchedEvent, WatchedEventType, Watcher } from "./watches.ts";
-export type { Operations } from "./zookeeper.ts";
-export { type ClientInfo, ZooKeeper } from "./zookeeper.ts";
+export { type ClientInfo, type Operations, ZooKeeper } from "./zookeeper.ts";

@@ -31,8 +31,10 @@ export interface ClientInputs {
   socketClosed(socket: ClientSocketId, error?: string): void;
   timerFired(id: string): void;
   turnEnded(): void;
-  /** Number of promises that the application waits for. A simulated clock advances while there are any. */
-  readonly pending: number;
+  /** Whether a call waits for a server. A simulated clock then advances. */
+  readonly pending: boolean;
+  /** The calls that wait for longer, for example for a lock, with their deadlines on the monotonic clock. */
+  readonly waits: ReadonlySet<{ readonly untilMs: number }>;
 }
 
 /** Network and clock for clients: the real ones (system-world.ts), or an in-memory ensemble (src/testing). */

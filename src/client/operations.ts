@@ -24,6 +24,11 @@ export interface CreateOptions {
   readonly ttlMs?: number;
 }
 
+export interface CreateWithParents extends CreateOptions {
+  /** Also creates the missing ancestors, persistent and with the same `acl`, in the same transaction. */
+  readonly parents?: boolean;
+}
+
 /** One op of a multi. Versions default to -1, any. */
 export type TransactionOp =
   | { readonly type: "create"; readonly path: string; readonly data?: Data; readonly options?: CreateOptions }
@@ -58,8 +63,8 @@ export const ANY_VERSION = -1;
 export function toBytes(data: Data): Buffer | null {
   if (data === null || Buffer.isBuffer(data)) return data;
   if (typeof data === "string") return Buffer.from(data);
-  if (data instanceof Uint8Array) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-  throw new TypeError(`Data is bytes, text or null, not ${typeof data}`);
+  if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+  throw new TypeError(`Data is bytes, text or null, not ${typeof data}; for JSON use set(path, value, { as: "json" })`);
 }
 
 /** The create flags, or an error message if the options contradict each other. */

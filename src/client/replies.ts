@@ -41,6 +41,43 @@ export interface Stat {
   readonly pzxid: Zxid;
 }
 
+/** `JSON.stringify` refuses a bigint, so it gets the owner in hex, as logs show it. */
+class NodeStat implements Stat {
+  readonly czxid: Zxid;
+  readonly mzxid: Zxid;
+  readonly ctime: number;
+  readonly mtime: number;
+  readonly version: number;
+  readonly cversion: number;
+  readonly aversion: number;
+  readonly ephemeralOwner: SessionId;
+  readonly dataLength: number;
+  readonly numChildren: number;
+  readonly pzxid: Zxid;
+
+  constructor(stat: Stat) {
+    this.czxid = stat.czxid;
+    this.mzxid = stat.mzxid;
+    this.ctime = stat.ctime;
+    this.mtime = stat.mtime;
+    this.version = stat.version;
+    this.cversion = stat.cversion;
+    this.aversion = stat.aversion;
+    this.ephemeralOwner = stat.ephemeralOwner;
+    this.dataLength = stat.dataLength;
+    this.numChildren = stat.numChildren;
+    this.pzxid = stat.pzxid;
+  }
+
+  toJSON(): object {
+    return { ...this, ephemeralOwner: `0x${BigInt.asUintN(64, this.ephemeralOwner).toString(16)}` };
+  }
+}
+
+function withStat<T extends { readonly stat: Stat }>(record: T): T {
+  return { ...record, stat: new NodeStat(record.stat) };
+}
+
 export interface DataResult {
   /** A copy; null if the node's data is null. */
   readonly data: Buffer | null;
@@ -78,13 +115,20 @@ export type ReadResult =
   | { readonly type: "getChildren"; readonly children: readonly string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
-function readResults(results: readonly WireResult[]): ReadResult[] {
-  return results.map((result) => {
+function readResults(results: readonly WireResult[], paths: readonly string[] | null): ReadResult[] {
+  return results.map((result, index) => {
     if (result.type === OpCode.getData) {
-      return { type: "getData", data: result.data === null ? null : Buffer.from(result.data), stat: result.stat };
+      return {
+        type: "getData",
+        data: result.data === null ? null : Buffer.from(result.data),
+        stat: new NodeStat(result.stat),
+      };
     }
     if (result.type === OpCode.getChildren) return { type: "getChildren", children: result.children };
-    return { type: "error", error: errorFor(result.type === OpCode.error ? result.err : ErrorCode.APIERROR, null) };
+    return {
+      type: "error",
+      error: errorFor(result.type === OpCode.error ? result.err : ErrorCode.APIERROR, paths?.[index] ?? null),
+    };
   });
 }
 
@@ -100,9 +144,9 @@ export function multiResults(results: readonly WireResult[], chroot: string): Mu
       case OpCode.create:
         return { type: "create", path: withoutChroot(result.path, chroot), stat: null };
       case OpCode.create2:
-        return { type: "create", path: withoutChroot(result.path, chroot), stat: result.stat };
+        return { type: "create", path: withoutChroot(result.path, chroot), stat: new NodeStat(result.stat) };
       case OpCode.setData:
-        return { type: "setData", stat: result.stat };
+        return { type: "setData", stat: new NodeStat(result.stat) };
       case OpCode.check:
         return { type: "check" };
       default:
@@ -112,31 +156,35 @@ export function multiResults(results: readonly WireResult[], chroot: string): Mu
 }
 
 /** Decodes the body of a successful reply. Throws JuteError if it is invalid. */
-export function readReply(op: number, reader: JuteReader, chroot: string): unknown {
-  switch (op) {
+export function readReply(
+  request: { readonly op: number; readonly paths: readonly string[] | null },
+  reader: JuteReader,
+  chroot: string,
+): unknown {
+  switch (request.op) {
     case OpCode.getData:
     case OpCode.reconfig:
       return readData(reader);
     case OpCode.multiRead:
-      return readResults(readMultiResponse(reader));
+      return readResults(readMultiResponse(reader), request.paths);
     case OpCode.exists:
     case OpCode.setData:
     case OpCode.setACL:
-      return StatRecord.read(reader);
+      return new NodeStat(StatRecord.read(reader));
     case OpCode.create:
       return withoutChroot(CreateResponse.read(reader).path, chroot);
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL: {
       const { path, stat } = Create2Response.read(reader);
-      return { path: withoutChroot(path, chroot), stat };
+      return { path: withoutChroot(path, chroot), stat: new NodeStat(stat) };
     }
     case OpCode.getChildren:
       return GetChildrenResponse.read(reader).children;
     case OpCode.getChildren2:
-      return GetChildren2Response.read(reader);
+      return withStat(GetChildren2Response.read(reader));
     case OpCode.getACL:
-      return GetACLResponse.read(reader);
+      return withStat(GetACLResponse.read(reader));
     case OpCode.multi:
       return readMultiResponse(reader);
     case OpCode.getEphemerals:
@@ -155,7 +203,7 @@ function readData(reader: JuteReader): DataResult {
   const view = reader.buffer();
   // Copied, because a view would keep the whole received chunk in memory as long as the application keeps the value.
   const data = view === null ? null : Buffer.from(view);
-  return { data, stat: StatRecord.read(reader) };
+  return { data, stat: new NodeStat(StatRecord.read(reader)) };
 }
 
 export function withChroot(path: string, chroot: string): string {

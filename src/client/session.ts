@@ -1,49 +1,80 @@
 /** The session of a client: its state, how it begins and how it ends. */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
+import type { Loop } from "./async-queue.ts";
+import { AsyncQueue } from "./async-queue.ts";
 import { type ClientPhase, SESSION_STATES } from "./connection/client-phase.ts";
+import { type Completions, InOrder } from "./connection/completions.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import type { ConnectionCore } from "./connection/connection-core.ts";
 import { BadArguments, CLOSING, errorFor } from "./errors.ts";
-import { sessionStates } from "./events.ts";
+import { Limit, type WaitOptions } from "./limit.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
 
 export type StateListener = (state: SessionState) => void;
 
-/** Callbacks from a core to its session. */
+/** Callbacks from a core to its session. @internal */
 export interface CoreHooks {
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
   readonly stateChanged: (state: SessionState) => void;
+  readonly completions: Completions;
 }
+
+const END_CODES: Partial<Record<SessionState, number>> = {
+  Expired: ErrorCode.SESSIONEXPIRED,
+  AuthFailed: ErrorCode.AUTHFAILED,
+  Closed: CLOSING,
+};
 
 export abstract class Session implements AsyncDisposable {
   /** @internal */
-  protected readonly core: ConnectionCore;
+  readonly core: ConnectionCore;
+  /** @internal */
+  readonly completions = new InOrder();
   readonly #listeners = new Set<StateListener>();
+  readonly #ended = new AbortController();
 
   /**
    * Applications call `connect` (index.ts); tests and simulators pass a core with their own I/O.
    * @internal
    */
   constructor(createCore: (hooks: CoreHooks) => ConnectionCore) {
+    const { completions } = this;
     this.core = createCore({
-      // Delivered as microtasks, like promises, so that the application sees events and replies in the order of the
-      // protocol.
+      completions,
       deliver: (watchers, event) => {
-        for (const watcher of watchers) queueMicrotask(() => watcher(event));
+        for (const watcher of watchers) completions.call(() => watcher(event));
       },
       stateChanged: (state) => {
-        for (const listener of this.#listeners) queueMicrotask(() => listener(state));
+        if (this.#isLast(state)) completions.call(() => this.#end(state));
+        for (const listener of this.#listeners)
+          completions.call(() => this.#listeners.has(listener) && listener(state));
       },
     });
     this.core.start();
+  }
+
+  #isLast(state: SessionState): boolean {
+    return state === "Expired" ? !this.core.renews : state in END_CODES;
+  }
+
+  #end(state: SessionState): void {
+    this.#ended.abort(errorFor(END_CODES[state] as number, null));
+  }
+
+  /**
+   * Aborted when the client has ended for good. The reason is ClientClosed or AuthFailed, or SessionExpired if
+   * `renewSession` is false.
+   */
+  get ended(): AbortSignal {
+    return this.#ended.signal;
   }
 
   get state(): ClientPhase {
     return this.core.phase;
   }
 
-  /** 0n until the session exists. */
+  /** 0n while there is no session. */
   get sessionId(): SessionId {
     return this.core.connection.sessionId;
   }
@@ -63,7 +94,7 @@ export abstract class Session implements AsyncDisposable {
     return this.core.connection.server;
   }
 
-  /** Number of connections that have served this session so far. */
+  /** Number of connections that have served this client so far. */
   get generation(): number {
     return this.core.connection.generation;
   }
@@ -102,37 +133,54 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * The session's states, starting with the current one, without omissions. After the last one ("Expired", "AuthFailed"
-   * or "Closed"), create a new client.
+   * The client's states, starting with the current one, without omissions. The last one is "Closed" or "AuthFailed",
+   * or "Expired" if `renewSession` is false.
    *
    * ```ts
    * for await (const state of zk.states()) console.log(state);
    * ```
    */
-  states(): AsyncIterableIterator<SessionState> & AsyncDisposable {
-    return sessionStates(this, SESSION_STATES[this.state]);
+  states(): Loop<SessionState> {
+    const stop = this.onState((state) => tell(state));
+    const inbox = new AsyncQueue<SessionState>(() => void stop());
+    const tell = (state: SessionState): void => {
+      inbox.push(state);
+      if (!this.#isLast(state)) return;
+      stop();
+      inbox.end();
+    };
+    tell(SESSION_STATES[this.state]);
+    return inbox;
   }
 
-  /** Resolves when a server serves the session, at once if one does; rejects if the session has ended. */
-  connected(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const settle = (): boolean => {
-        const { state } = this;
-        if (state === "connected" || state === "readOnly") resolve();
-        else if (state === "expired") reject(errorFor(ErrorCode.SESSIONEXPIRED, null));
-        else if (state === "authFailed") reject(errorFor(ErrorCode.AUTHFAILED, null));
-        else if (state === "closing" || state === "closed") reject(errorFor(CLOSING, null));
-        else return false;
-        return true;
-      };
-      if (settle()) return;
-      const arrived = this.core.awaitState();
-      const stop = this.onState(() => {
-        if (!settle()) return;
-        stop();
-        arrived();
-      });
+  /**
+   * Resolves when a server serves the client, at once if one does. The client goes on trying after a rejection.
+   * @param options `timeoutMs` is by default the session timeout
+   * @throws OperationTimeout that says for each server why it does not serve; the reason of `ended`
+   */
+  async connected({ signal, timeoutMs = this.sessionTimeoutMs }: WaitOptions = {}): Promise<void> {
+    if (this.core.serves && !this.ended.aborted) return;
+    const arrived = this.core.awaitState();
+    try {
+      await this.served(new Limit(this, { signal, timeoutMs }));
+    } finally {
+      arrived();
+    }
+  }
+
+  /** Like `connected`, without a time limit of its own. @internal */
+  async served(limit: Limit): Promise<void> {
+    let stop = (): void => {};
+    const served = new Promise<void>((resolve) => {
+      const look = (): void => void (this.core.serves && resolve());
+      stop = this.onState(look);
+      look();
     });
+    try {
+      await limit.race(served, null);
+    } finally {
+      stop();
+    }
   }
 
   /**
@@ -152,6 +200,8 @@ export abstract class Session implements AsyncDisposable {
         arrived();
         resolve();
       });
+      // Holders of locks learn of the end before any server does.
+      this.#end("Closed");
       this.core.close();
     });
   }
@@ -163,7 +213,7 @@ export abstract class Session implements AsyncDisposable {
 
   /** Time in ms since 1970 by the client's clock. */
   now(): number {
-    return this.core.wallMs();
+    return this.core.environment.wallMs();
   }
 
   /** Waits by the client's clock, which in a test is the ensemble's. */

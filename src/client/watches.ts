@@ -1,5 +1,6 @@
 /** The client's watches by absolute path, kept so that they can be set again on a new connection (ZKWatchManager). */
 import { EventType } from "../common/protocol/watch-events.ts";
+import { parentOf } from "./paths.ts";
 
 /** Connection state of the session as the application sees it (Watcher.Event.KeeperState). */
 export type SessionState = "Disconnected" | "SyncConnected" | "AuthFailed" | "ConnectedReadOnly" | "Expired" | "Closed";
@@ -31,6 +32,8 @@ export type Watcher = (event: WatchedEvent) => void;
 /** The tables of a server's watches. `exist` is a data watch on a node that did not exist. */
 export type WatchKind = "data" | "exist" | "child" | "persistent" | "recursive";
 
+export const WATCH_KINDS: readonly WatchKind[] = ["data", "exist", "child", "persistent", "recursive"];
+
 type Table = Map<string, Set<Watcher>>;
 
 const NAMES: Readonly<Record<number, WatchedEventType>> = {
@@ -47,7 +50,19 @@ export function watchedEventType(type: number): WatchedEventType | undefined {
   return NAMES[type];
 }
 
+/**
+ * The one watch on a path from which all loops on that path get their events. Up to 3.8, Apache ZooKeeper keeps one
+ * kind of watch per path and connection, and any other replaces it. So while this watch exists, no other is sent for
+ * its path, and the others get their events from it too.
+ */
+export interface SharedWatch {
+  readonly watcher: Watcher;
+  recursive: boolean;
+}
+
 export class WatchRegistry {
+  /** These outlive a session. */
+  readonly shared = new Map<string, SharedWatch>();
   readonly #tables: Readonly<Record<WatchKind, Table>> = {
     data: new Map(),
     exist: new Map(),
@@ -73,14 +88,25 @@ export class WatchRegistry {
     }
     if (type === EventType.childrenChanged || type === EventType.deleted) useUp(child, path, watchers);
     collect(persistent, path, watchers);
+    const own = this.shared.get(path);
+    if (own !== undefined) watchers.add(own.watcher);
     // Recursive watches receive events for the children themselves; NodeChildrenChanged is only for the other kinds.
-    if (type !== EventType.childrenChanged && recursive.size > 0) {
-      for (let at = path; ; at = parent(at)) {
+    if (type !== EventType.childrenChanged && recursive.size + this.shared.size > 0) {
+      for (let at = path; ; at = parentOf(at)) {
+        const above = this.shared.get(at);
+        if (above?.recursive) watchers.add(above.watcher);
         collect(recursive, at, watchers);
         if (at === "/") break;
       }
     }
     return watchers;
+  }
+
+  /** The node whose children this event has changed, if a server will not say so because its watch is recursive. */
+  implied(type: number, path: string): string | null {
+    if (this.shared.size === 0 || (type !== EventType.created && type !== EventType.deleted)) return null;
+    const parent = parentOf(path);
+    return this.shared.get(parent)?.recursive ? parent : null;
   }
 
   /**
@@ -112,6 +138,7 @@ export class WatchRegistry {
 
   /** Whether other watchers still need the server's watch if this watcher is removed. */
   othersThan(path: string, kinds: readonly WatchKind[], watcher: Watcher | undefined): boolean {
+    if (this.shared.has(path)) return true;
     if (watcher === undefined) return false;
     return kinds.some((kind) => {
       const watchers = this.#tables[kind].get(path);
@@ -120,7 +147,10 @@ export class WatchRegistry {
   }
 
   paths(kind: WatchKind): readonly string[] {
-    return [...this.#tables[kind].keys()];
+    const paths = new Set(this.#tables[kind].keys());
+    for (const [path, { recursive }] of this.shared)
+      if (kind === (recursive ? "recursive" : "persistent")) paths.add(path);
+    return [...paths];
   }
 
   get size(): number {
@@ -145,9 +175,4 @@ function collect(table: Table, path: string, into: Set<Watcher>): void {
 function useUp(table: Table, path: string, into: Set<Watcher>): void {
   collect(table, path, into);
   table.delete(path);
-}
-
-function parent(path: string): string {
-  const slash = path.lastIndexOf("/");
-  return slash <= 0 ? "/" : path.slice(0, slash);
 }

@@ -4,8 +4,12 @@
  */
 import type { ClientWorld, ServerAddress } from "./io.ts";
 
+const KEY = Symbol.for("zoetrope.worlds");
+// biome-ignore lint/style/noRestrictedGlobals: all copies of the client in a process share the registry
+const shared = globalThis as { [KEY]?: Map<string, WeakRef<ClientWorld>> };
+shared[KEY] ??= new Map();
 /** Weak references: an environment that is no longer used is garbage-collected. */
-const worlds = new Map<string, WeakRef<ClientWorld>>();
+const worlds = shared[KEY];
 
 /** @returns a function that unregisters the names */
 export function registerWorld(hosts: readonly string[], world: ClientWorld): () => void {

@@ -8,13 +8,16 @@ import type { JuteWriter } from "../common/protocol/jute/jute-writer.ts";
 import { type MultiOp, writeMultiRequest } from "../common/protocol/multi.ts";
 import { AddWatchMode, type CreateFlags, OpCode, WatcherType } from "../common/protocol/opcodes.ts";
 import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from "../common/protocol/records.ts";
+import type { Loop } from "./async-queue.ts";
 import { Request } from "./connection/request.ts";
-import { BadArguments, ConnectionLoss, errorFor } from "./errors.ts";
+import { BadArguments, ConnectionLoss, errorFor, NoWatcher } from "./errors.ts";
 import { type WatchOptions, watchEvents } from "./events.ts";
-import { type Limits, type OperationName, operationsWith } from "./limits.ts";
+import { Limit, type Limits } from "./limit.ts";
+import { limitedOperations, type OperationName, under } from "./limited-operations.ts";
 import {
   ANY_VERSION,
   type CreateOptions,
+  type CreateWithParents,
   createFlags,
   createOpCode,
   type Data,
@@ -32,7 +35,20 @@ import type { AclResult, ChildrenResult, CreateResult, DataResult, MultiResult, 
 import { withChroot } from "./replies.ts";
 import { Session } from "./session.ts";
 import { Transaction } from "./transaction.ts";
-import type { WatchedEvent, WatchedEventType, Watcher, WatchKind } from "./watches.ts";
+import { createWithParents, deleteAll } from "./trees.ts";
+import {
+  type Format,
+  type FormatOption,
+  getValue,
+  type InputOf,
+  type NodeValue,
+  setValue,
+  type Update,
+  updateValue,
+  type ValueOf,
+  type WriteOptions,
+} from "./values.ts";
+import { WATCH_KINDS, type WatchedEvent, type WatchedEventType, type Watcher, type WatchKind } from "./watches.ts";
 
 /** An authenticated identity of this connection, as returned by the server. */
 export interface ClientInfo {
@@ -43,7 +59,7 @@ export interface ClientInfo {
 const WATCHES_OF_TYPE = {
   children: { code: WatcherType.children, kinds: ["child"] },
   data: { code: WatcherType.data, kinds: ["data", "exist"] },
-  any: { code: WatcherType.any, kinds: ["data", "exist", "child", "persistent", "recursive"] },
+  any: { code: WatcherType.any, kinds: WATCH_KINDS },
 } as const satisfies Record<string, { code: number; kinds: readonly WatchKind[] }>;
 
 /** Never prefixed with the chroot. */
@@ -59,20 +75,19 @@ const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
 };
 
 /**
- * Operations reject with a ZooKeeperError (errors.ts). After a ConnectionLoss it is unknown whether the operation took
- * effect; the client reconnects automatically and keeps its session and watches. SessionExpired, AuthFailed and
- * ClientClosed are final: create a new client.
+ * Operations reject with a ZooKeeperError (errors.ts). The client reconnects by itself and keeps its session and watches;
+ * if the session has expired, it begins a new one. AuthFailed and ClientClosed are final.
  */
 export class ZooKeeper extends Session {
   /**
-   * The same operations with an abort signal, a time limit or retries.
+   * The same operations with an abort signal, a time limit for each call, retries, or linearizable reads.
    *
    * ```ts
    * await zk.with({ timeoutMs: 2000, retry: true }).getData("/config");
    * ```
    */
   with(limits: Limits): Operations {
-    return operationsWith(this, limits);
+    return limitedOperations(this, () => new Limit(this, limits));
   }
 
   /**
@@ -84,6 +99,45 @@ export class ZooKeeper extends Session {
     const promise = request.promise<void>();
     this.core.addAuth(scheme, toBytes(auth), request);
     return promise;
+  }
+
+  // ---- values
+
+  /**
+   * A node's data as text, as JSON, or as JSON that fits a schema.
+   *
+   * ```ts
+   * const { value } = await zk.get("/config", { as: z.object({ port: z.number() }) });
+   * ```
+   * @throws NoNode, InvalidValue
+   */
+  get<const F extends Format = "text">(path: string, options: FormatOption<F> = {}): Promise<NodeValue<ValueOf<F>>> {
+    return getValue(...this.#limited(), path, options);
+  }
+
+  /**
+   * Writes a value. Without `version`, a missing node is created with its ancestors.
+   * @throws InvalidValue if `get` would refuse it
+   */
+  set<const F extends Format = "text">(
+    path: string,
+    value: InputOf<F>,
+    options: WriteOptions<F> & { readonly version?: number } = {},
+  ): Promise<void> {
+    return setValue(...this.#limited(), path, value, options);
+  }
+
+  /**
+   * Compare-and-set: reads the value (undefined if the node is missing), and writes what `change` returns unless
+   * somebody has written in between. Then it begins again, so `change` may be called several times.
+   * @returns the new value
+   */
+  update<const F extends Format = "text">(
+    path: string,
+    change: Update<F>,
+    options: WriteOptions<F> = {},
+  ): Promise<ValueOf<F>> {
+    return updateValue(...this.#limited(), path, change, options);
   }
 
   // ---- reads
@@ -143,7 +197,7 @@ export class ZooKeeper extends Session {
       if (problem !== null) return Promise.reject(new BadArguments(path, problem));
       wire.push({ type: OpCode[type], path: withChroot(path, this.chroot), watch: false });
     }
-    return this.#request(new Request(OpCode.multiRead, null), (writer) => writeMultiRequest(writer, wire));
+    return this.#multi(OpCode.multiRead, ops, wire);
   }
 
   /** After this, reads of this session see every write that was acknowledged to any client before the call. */
@@ -154,7 +208,14 @@ export class ZooKeeper extends Session {
   // ---- writes
 
   /** @returns the path, including the sequence number of a sequential node */
-  create(path: string, data: Data = null, options: CreateOptions = {}): Promise<string> {
+  create(path: string, data: Data = null, options: CreateWithParents = {}): Promise<string> {
+    if (options.parents === true) {
+      const { parents: _, ...own } = options;
+      const operations = this.#limited()[0];
+      return createWithParents(operations, [{ path, data, options: own }], { acl: own.acl ?? OPEN_ACL }).then(
+        ([created]) => created as string,
+      );
+    }
     const flags = createFlags(options);
     // The server always returns a Stat for containers and TTL nodes.
     if (typeof flags !== "string" && createOpCode(flags, false) !== OpCode.create) {
@@ -169,6 +230,12 @@ export class ZooKeeper extends Session {
 
   delete(path: string, version = ANY_VERSION): Promise<void> {
     return this.#versioned(new Request(OpCode.delete, path), path, version);
+  }
+
+  /** Deletes a node and everything below it, leaves first and not atomically. A missing node is not an error. */
+  deleteAll(path: string): Promise<void> {
+    if (path === "/" && this.chroot === "") return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
+    return deleteAll(this.#limited()[0], path);
   }
 
   setData(path: string, data: Data, version = ANY_VERSION): Promise<Stat> {
@@ -210,7 +277,7 @@ export class ZooKeeper extends Session {
       if (typeof converted === "string") return Promise.reject(new BadArguments(op.path, converted));
       wire.push(converted);
     }
-    return this.#request(new Request(OpCode.multi, null), (writer) => writeMultiRequest(writer, wire));
+    return this.#multi(OpCode.multi, ops, wire);
   }
 
   /**
@@ -239,14 +306,14 @@ export class ZooKeeper extends Session {
 
   /**
    * Events of a node and its list of children, or (`recursive`) of the node and everything below it, as a loop that
-   * ends with the session. An event of type "None" is delivered at the beginning and after each reconnect, when events
-   * may have been missed. An application that reads the nodes after each event therefore misses nothing.
+   * ends with the client. An event of type "None" is delivered at the beginning and after each reconnect, also in a new
+   * session, when events may have been missed. An application that reads the nodes after each event therefore misses nothing.
    *
    * ```ts
    * for await (const _ of zk.watch("/config")) apply(await zk.with({ retry: true }).getData("/config"));
    * ```
    */
-  watch(path: string, options: WatchOptions = {}): AsyncIterableIterator<WatchedEvent> & AsyncDisposable {
+  watch(path: string, options: WatchOptions = {}): Loop<WatchedEvent> {
     return watchEvents(this, path, options);
   }
 
@@ -254,15 +321,17 @@ export class ZooKeeper extends Session {
    * Sets a persistent watch on a node and its list of children, or (`recursive`) on the node and everything below it.
    */
   addWatch(path: string, watcher: Watcher, { recursive = false } = {}): Promise<void> {
-    const mode = recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+    const shared = this.core.stream.watches.shared.get(withChroot(path, this.chroot));
+    if (shared !== undefined) shared.recursive ||= recursive;
+    const mode = (shared?.recursive ?? recursive) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
     const request = new Request(OpCode.addWatch, path, watcher, recursive ? "recursive" : "persistent");
     return this.#versioned(request, path, mode);
   }
 
   /**
    * Removes watches on a path: all of this type, or only those of `watcher`. Each watcher gets a last event. Rejects
-   * with NoWatcher if there is none. With `local`, they are removed even if the connection is lost: the client does not
-   * set them again.
+   * with NoWatcher if there is none. With `local`, the client removes them at once, even without a connection. Loops of
+   * `watch` are not affected.
    */
   removeWatches(
     path: string,
@@ -271,28 +340,42 @@ export class ZooKeeper extends Session {
     { local = false } = {},
   ): Promise<void> {
     const { code, kinds } = WATCHES_OF_TYPE[type];
-    const { watches } = this.core.stream;
+    const { stream } = this.core;
+    const { watches } = stream;
     const serverPath = withChroot(path, this.chroot);
-    if (!watches.has(serverPath, kinds, watcher)) return Promise.reject(errorFor(ErrorCode.NOWATCHER, path));
+    const coming = stream.watching(path).filter(({ watchKind }) => kinds.some((kind) => kind === watchKind));
+    const own = coming.filter((request) => watcher === undefined || request.watcher === watcher);
+    if (own.length === 0 && !watches.has(serverPath, kinds, watcher))
+      return Promise.reject(errorFor(ErrorCode.NOWATCHER, path));
     const forget = (): void => {
-      for (const [removed, kind] of watches.remove(serverPath, kinds, watcher)) {
-        const event: WatchedEvent = { type: REMOVED[kind], state: "SyncConnected", path };
-        queueMicrotask(() => removed(event));
-      }
+      for (const request of own) request.watcher = null;
+      for (const [removed, kind] of watches.remove(serverPath, kinds, watcher))
+        this.completions.call(() => removed({ type: REMOVED[kind], state: "SyncConnected", path }));
     };
-    if (watches.othersThan(serverPath, kinds, watcher)) {
-      // The server keeps one watch per path for this client, and another watcher still needs it.
-      forget();
-      return Promise.resolve();
-    }
-    return this.#versioned<void>(new Request(OpCode.removeWatches, path), path, code)
-      .catch((error: unknown) => {
-        if (!local || !(error instanceof ConnectionLoss)) throw error;
-      })
-      .then(forget);
+    // The server keeps one watch per path for this client, and another watcher may still need it.
+    const isNeeded = own.length < coming.length || watches.othersThan(serverPath, kinds, watcher);
+    const request = new Request(OpCode.removeWatches, path);
+    if (isNeeded || local) forget();
+    else request.succeeded = forget;
+    if (isNeeded || (local && !this.core.serves)) return Promise.resolve();
+    return this.#versioned<void>(request, path, code).catch((error: unknown) => {
+      if (!local || !(error instanceof ConnectionLoss || error instanceof NoWatcher)) throw error;
+    });
   }
 
   // ---- frames
+
+  /** For an operation that takes several requests: they share the limit of the call. */
+  #limited(): [Operations, Limit] {
+    const limit = this.core.limit ?? new Limit(this, {});
+    return [under(this, limit), limit];
+  }
+
+  #multi<T>(op: number, ops: readonly { readonly path: string }[], wire: readonly MultiOp[]): Promise<T> {
+    const request = new Request(op, null);
+    request.paths = ops.map(({ path }) => path);
+    return this.#request(request, (writer) => writeMultiRequest(writer, wire));
+  }
 
   #read<T>(op: number, path: string, watcher: Watcher | undefined, kind: WatchKind): Promise<T> {
     const problem = pathProblem(path);
@@ -301,8 +384,9 @@ export class ZooKeeper extends Session {
     const promise = request.promise<T>();
     const writer = this.core.open(request);
     if (writer !== null) {
-      writer.ustring(path === CONFIG_PATH ? path : withChroot(path, this.chroot));
-      writer.bool(watcher !== undefined);
+      const serverPath = path === CONFIG_PATH ? path : withChroot(path, this.chroot);
+      writer.ustring(serverPath);
+      writer.bool(watcher !== undefined && !this.core.stream.watches.shared.has(serverPath));
       this.core.seal(request);
     }
     return promise;

@@ -15,7 +15,7 @@ test("an application connects by the connect string without a port, and time doe
 
 test("a session expires after its timeout, unless its client is connected", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const zk = ensemble.connect();
+  const zk = ensemble.connect({ renewSession: false });
   const witness = ensemble.connect();
   await zk.create("/here", "", { ephemeral: true });
   await ensemble.advance("5 min");
@@ -32,7 +32,7 @@ test("a session expires after its timeout, unless its client is connected", asyn
 
 test("a test can expire a session at once; a disconnected client keeps its session", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const [doomed, dropped] = [ensemble.connect(), ensemble.connect()];
+  const [doomed, dropped] = [ensemble.connect({ renewSession: false }), ensemble.connect()];
   await Promise.all([doomed.create("/a", "", { ephemeral: true }), dropped.create("/b", "", { ephemeral: true })]);
   await ensemble.expire(doomed);
   await ensemble.drop(dropped);
@@ -108,13 +108,13 @@ describe("faults", () => {
 
 test("`reset` restores the tree and earlier clients", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/users/ada": "1" } });
-  const zk = ensemble.connect();
+  const zk = ensemble.connect({ renewSession: false });
   await zk.connected();
   const clean = ensemble.snapshot();
   for (const name of ["one", "two"]) {
     await zk.create(`/users/${name}`);
     await zk.setData("/users/ada", name);
-    const late = ensemble.connect();
+    const late = ensemble.connect({ renewSession: false });
     await late.connected();
     await ensemble.reset(clean);
     expect(await ensemble.tree()).toEqual({ "/users": null, "/users/ada": "1" });

@@ -7,12 +7,15 @@
  * const zk = connect(ensemble.connectString);
  * ```
  *
- * The clock advances only while a client's promise is pending, and when the test calls `advance`.
+ * The clock advances when the test calls `advance`, and while the test waits for a client.
  */
 
+import { isQuorum } from "../../spec/quorum.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { type ClientOptions, connect } from "../client/connect.ts";
+import { SessionExpired } from "../client/errors.ts";
 import type { ClientInputs, ClientWorld } from "../client/io.ts";
+import { unless } from "../client/trees.ts";
 import { registerWorld } from "../client/world-registry.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
@@ -56,8 +59,12 @@ export interface EnsembleOptions {
    * or one port for each server. `connect` of this package does not need them.
    */
   readonly ports?: boolean | readonly number[];
-  /** `manual` (default): the clock advances as described above. `running`: it also advances in real time. */
-  readonly clock?: "manual" | "running";
+  /**
+   * Time always passes in `advance`, and while a plain call waits for a server. `automatic` (default): also for a
+   * recipe, a loop or a call with `retry`, once the test has been idle for 100 ms of real time; up to the call's time
+   * limit, or for ten minutes. `manual`: not for these. `running`: for these in real time.
+   */
+  readonly clock?: "automatic" | "manual" | "running";
   /** Additional host names under which `connect` of this package finds the ensemble, for code with a fixed address. */
   readonly hosts?: readonly string[];
   /** Additional lines of zoo.cfg for every server. */
@@ -89,6 +96,10 @@ export class TestEnsemble implements AsyncDisposable {
   readonly #clock: AutoAdvancingClock;
   readonly #sim: SimEnsemble;
   readonly #slownessMs = new Map<number, number>();
+  readonly #hosts = new WeakMap<ClientInputs, string>();
+  /** The pairs of servers between which `partition` has blocked the traffic. */
+  readonly #apart = new Set<string>();
+  readonly #paused = new Set<number>();
   readonly #release: () => void;
   readonly #gateways: readonly Gateway[];
   #stopClock: () => void = () => {};
@@ -127,10 +138,7 @@ export class TestEnsemble implements AsyncDisposable {
   private constructor(options: EnsembleOptions, gateways: readonly Gateway[]) {
     const { servers: voters = 1, observers = 0, seed = 1, config = "" } = options;
     const clients = new Set<ClientInputs>();
-    const clock = new AutoAdvancingClock(() => {
-      for (const client of clients) if (client.pending > 0) return true;
-      return false;
-    });
+    const clock = new AutoAdvancingClock(clients, (options.clock ?? "automatic") === "automatic");
     this.#sim = new SimEnsemble(seed, { minDelayMs: 0, maxDelayMs: 0 }, clock);
     this.seed = seed;
     this.#clock = clock;
@@ -146,7 +154,10 @@ export class TestEnsemble implements AsyncDisposable {
     const hosts = this.#sim.servers.map((server) => `${server.name}.${name}`);
     let opened = 0;
     const world = this.#sim.clientWorld({
-      host: () => `client-${++opened}`,
+      host: (client) => {
+        this.#hosts.set(client, `client-${++opened}`);
+        return `client-${opened}`;
+      },
       // All other names refer to the first server.
       resolve: (host) => (host.endsWith(name) ? (host.split(".")[0] as string) : "s1"),
       living: clients,
@@ -178,29 +189,36 @@ export class TestEnsemble implements AsyncDisposable {
     return connect(this.#internalAddress, { world: this.#world, ...options });
   }
 
-  /** Expires a session: when this resolves, its ephemeral nodes are deleted and its client has been notified. */
+  /** Expires a session: when this resolves, its ephemeral nodes are deleted and its client has a new one. */
   async expire(session: Session): Promise<void> {
+    if (typeof session !== "bigint" && session.sessionId === 0n) await session.connected();
     const id = idOf(session);
     // A session can be closed by any client with its password, which is derived from its id.
     const heir = this.connect({ session: { id, password: sessionPassword(id) } });
-    await heir.connected();
+    // It may have ended already.
+    await heir.connected().catch(unless([SessionExpired], null));
     await heir.close();
     if (typeof session === "bigint") return;
     // The client is notified when it reconnects, unless it is isolated.
-    await this.#clock.until(() => session.state === "expired" || session.state === "closed", RECONNECTED_WITHIN_MS);
+    await this.#clock.until(() => session.sessionId !== id || session.ended.aborted, RECONNECTED_WITHIN_MS);
+    if (session.sessionId !== id) await this.#clock.until(() => session.core.serves, RECONNECTED_WITHIN_MS);
   }
 
   /** Breaks a client's connection and resolves when the client has noticed. It then reconnects to another server. */
   async drop(session: Session): Promise<void> {
-    const host = this.#hostOf(idOf(session));
+    const host = this.#hostOf(session);
     for (const server of this.#sim.servers) this.#sim.network.reset(host, server.name);
     await this.advance(0);
   }
 
   /** Disconnects a client from all servers until `heal`. */
   isolate(session: Session): void {
-    const host = this.#hostOf(idOf(session));
-    for (const server of this.#sim.servers) this.#cut(host, server.name);
+    const host = this.#hostOf(session);
+    for (const server of this.#sim.servers) {
+      this.#sim.network.cut(host, server.name);
+      this.#sim.network.cut(server.name, host);
+    }
+    this.#clock.disturb();
   }
 
   // ---- time
@@ -225,8 +243,8 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   /**
-   * Resolves when there is a leader and every server that can reach it serves clients. @throws Error if that takes too
-   * long
+   * Resolves when a leader has a quorum, and every server that can reach it follows it.
+   * @throws Error if that takes too long
    */
   async ready(): Promise<void> {
     if (await this.#clock.until(() => this.#settled(), READY_WITHIN_MS)) return;
@@ -236,6 +254,8 @@ export class TestEnsemble implements AsyncDisposable {
   /** Like `kill -9`; with `power`, unsynced data on its disk is lost too. Its clients reconnect to other servers. */
   kill(server: number, { power = false } = {}): void {
     this.#sim.server(server).crash(power);
+    this.#paused.delete(server);
+    this.#clock.disturb();
   }
 
   /** Starts a server that was killed or has stopped, with the content of its disk. */
@@ -243,15 +263,21 @@ export class TestEnsemble implements AsyncDisposable {
     const member = this.#sim.server(server);
     if (member.running) member.crash(false);
     member.start();
+    this.#paused.delete(server);
+    this.#clock.disturb();
   }
 
   /** Like SIGSTOP: the server keeps its connections but does not respond until `resume`. */
   pause(server: number): void {
     this.#sim.server(server).pause();
+    this.#paused.add(server);
+    this.#clock.disturb();
   }
 
   resume(server: number): void {
     this.#sim.server(server).resume();
+    this.#paused.delete(server);
+    this.#clock.disturb();
   }
 
   /** Blocks all traffic between servers of different groups until `heal`. Clients still reach all servers. */
@@ -259,15 +285,22 @@ export class TestEnsemble implements AsyncDisposable {
     for (const group of groups) {
       for (const other of groups) {
         if (group === other) continue;
-        for (const a of group)
-          for (const b of other) this.#sim.network.cut(this.#sim.server(a).name, this.#sim.server(b).name);
+        for (const a of group) {
+          for (const b of other) {
+            this.#sim.network.cut(this.#sim.server(a).name, this.#sim.server(b).name);
+            this.#apart.add(`${a} ${b}`);
+          }
+        }
       }
     }
+    this.#clock.disturb();
   }
 
   /** Ends every partition and isolation. */
   heal(): void {
     this.#sim.network.heal();
+    this.#apart.clear();
+    this.#clock.disturb();
   }
 
   /** Makes every operation on the server's disk take this long; 0 restores normal speed. */
@@ -314,7 +347,8 @@ export class TestEnsemble implements AsyncDisposable {
    */
   async reset(snapshot: EnsembleSnapshot | null = this.#beginning): Promise<void> {
     if (snapshot === null) throw new Error("The ensemble has not started yet.");
-    this.#sim.network.heal();
+    this.heal();
+    this.#paused.clear();
     this.#slownessMs.clear();
     const epoch = Math.max(...this.#sim.servers.map(({ disk }) => epochOn(disk)));
     for (const server of this.#sim.servers) server.crash(false);
@@ -331,11 +365,12 @@ export class TestEnsemble implements AsyncDisposable {
 
   // ---- the end
 
-  /** Stops everything at once. If `stop` is not called, the ensemble is garbage-collected, except for real ports. */
+  /** Stops everything at once. Recipes under way never settle. If `stop` is not called, the ensemble is garbage-collected, except for real ports. */
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#stopClock();
+    this.#clock.abandonWaits();
     this.#release();
     for (const server of this.#sim.servers) server.crash(false);
     await Promise.all(this.#gateways.map((gateway) => gateway.close()));
@@ -367,17 +402,22 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   #settled(): boolean {
-    if (this.#leader() === undefined) return false;
-    return this.#sim.servers.every((member) => !member.running || member.server?.view.mode() !== null);
-  }
-
-  #cut(a: string, b: string): void {
-    this.#sim.network.cut(a, b);
-    this.#sim.network.cut(b, a);
+    const leader = this.#leader();
+    if (leader === undefined || this.#paused.has(leader.id)) return false;
+    const reachable = this.#sim.servers.filter(
+      ({ id, running }) => running && !this.#paused.has(id) && !this.#apart.has(`${id} ${leader.id}`),
+    );
+    const epochOf = ({ server }: SimServer) => server?.member.peer.context.currentEpoch;
+    const follows = (member: SimServer) => member.server?.view.mode() != null && epochOf(member) === epochOf(leader);
+    const ids = new Set<number>(reachable.map(({ id }) => id));
+    return reachable.every(follows) && isQuorum(leader.server!.member.peer.context.quorum, (id) => ids.has(id));
   }
 
   /** Host of a session's client in the simulated network. */
-  #hostOf(id: SessionId): string {
+  #hostOf(session: Session): string {
+    const own = typeof session === "bigint" ? undefined : this.#hosts.get(session.core);
+    if (own !== undefined) return own;
+    const id = idOf(session);
     for (const { server, peers } of this.#sim.servers) {
       for (const { sessionId, remote } of server?.view.connections() ?? []) {
         const host = peers.get(remote.port);

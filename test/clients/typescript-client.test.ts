@@ -32,7 +32,7 @@ for (const { kind, installed, what } of KINDS) {
 
     beforeAll(async () => {
       ensemble = await startEnsemble({ servers: 1, kind });
-      zk = connect(ensemble.addresses, { timeoutMs: 6000 });
+      zk = connect(ensemble.addresses, { sessionTimeoutMs: 6000 });
       await zk.connected();
     }, 60_000);
     afterAll(async () => {
@@ -132,7 +132,7 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("credentials give access to nodes that the ACL protects", async () => {
-      const owner = connect(ensemble.addresses, { timeoutMs: 6000 });
+      const owner = connect(ensemble.addresses, { sessionTimeoutMs: 6000 });
       await owner.addAuth("digest", "me:secret");
       await owner.create("/mine", "private", { acl: CREATOR_ALL_ACL });
       expect((await owner.getAcl("/mine")).acl).toMatchObject([{ perms: Perms.ALL, scheme: "digest" }]);
@@ -154,7 +154,7 @@ for (const { kind, installed, what } of KINDS) {
 
     test("with a chroot, paths are relative to a part of the tree", async () => {
       await zk.create("/app");
-      const app = connect(`${ensemble.addresses}/app`, { timeoutMs: 6000 });
+      const app = connect(`${ensemble.addresses}/app`, { sessionTimeoutMs: 6000 });
       const event = new Promise<WatchedEvent>((resolve) => void app.getChildren("/", resolve));
       expect(await app.create("/n-", "x", { sequential: true })).toBe("/n-0000000000");
       expect(await event).toEqual({ type: "NodeChildrenChanged", state: "SyncConnected", path: "/" });
@@ -167,10 +167,13 @@ for (const { kind, installed, what } of KINDS) {
 
     test("a session can be taken over by another client, and closing it there ends it for both", async () => {
       // If it returned before the other client has closed the session, it would take the session back.
-      const first = connect(ensemble.addresses, { timeoutMs: 6000, backoff: { firstMs: 1000, longestMs: 1000 } });
+      const first = connect(ensemble.addresses, {
+        sessionTimeoutMs: 6000,
+        backoff: { firstMs: 1000, longestMs: 1000 },
+      });
       await first.create("/moved", null, { ephemeral: true });
       const second = connect(ensemble.addresses, {
-        timeoutMs: 6000,
+        sessionTimeoutMs: 6000,
         session: { id: first.sessionId, password: first.sessionPassword },
       });
       await second.connected();
@@ -210,7 +213,7 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("a lock has one holder at a time, in the order of the requests", async () => {
-      const clients = Array.from({ length: 4 }, () => connect(ensemble.addresses, { timeoutMs: 6000 }));
+      const clients = Array.from({ length: 4 }, () => connect(ensemble.addresses, { sessionTimeoutMs: 6000 }));
       const log: string[] = [];
       const fences: number[] = [];
       let holders = 0;
@@ -260,7 +263,7 @@ for (const { kind, installed, what } of KINDS) {
       timeout: 90_000,
     }, async () => {
       await using ensemble = await startEnsemble({ servers: 3, kind });
-      const zk = connect(ensemble.addresses, { timeoutMs: 8000 });
+      const zk = connect(ensemble.addresses, { sessionTimeoutMs: 8000 });
       const seen: WatchedEvent[] = [];
       await zk.create("/here", null, { ephemeral: true });
       await zk.exists("/there", (event) => seen.push(event));

@@ -42,7 +42,7 @@ describe("invalid input from clients", () => {
   beforeAll(async () => {
     ensemble = await startEnsemble({ servers: 3 });
     server = await ensemble.leader();
-    bystander = connect(server.address, { timeoutMs: 10_000 });
+    bystander = connect(server.address, { sessionTimeoutMs: 10_000 });
     await bystander.create("/bystander", "well", { ephemeral: true });
   }, 60_000);
   afterAll(async () => {

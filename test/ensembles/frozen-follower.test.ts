@@ -16,7 +16,7 @@ test.for(["the same leader", "a new leader"])("an old write does not return unde
   });
   const leader = await ensemble.leader();
   const [frozen, other] = await ensemble.followers();
-  const zk = connect(`${frozen!.address},${other!.address}`, { timeoutMs: 6000, shuffle: false });
+  const zk = connect(`${frozen!.address},${other!.address}`, { sessionTimeoutMs: 6000, shuffle: false });
   onTestFinished(() => zk.close());
   await zk.create("/node", "");
   frozen!.pause();

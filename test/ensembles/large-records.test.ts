@@ -55,7 +55,7 @@ test.each([1, 3])(
   },
   async (servers) => {
     await using ensemble = await startEnsemble({ servers, settings: ["jute.maxbuffer=8000000"] });
-    const owner = connect(ensemble.addresses, { timeoutMs: 10_000 });
+    const owner = connect(ensemble.addresses, { sessionTimeoutMs: 10_000 });
     await owner.create("/large", DATA);
     await createEphemerals(owner);
     await killAllAndRestart(ensemble, 65_536);

@@ -22,8 +22,8 @@ describe.skipIf(apacheClassPath === null)(
       const leader = await ensemble.leader();
       expect(leader.kind).toBe("apache");
 
-      const zk = connect(ours.address, { timeoutMs: 15_000 });
-      const other = connect(ensemble.server(leader.id === 2 ? 3 : 2).address, { timeoutMs: 15_000 });
+      const zk = connect(ours.address, { sessionTimeoutMs: 15_000 });
+      const other = connect(ensemble.server(leader.id === 2 ? 3 : 2).address, { sessionTimeoutMs: 15_000 });
       await zk.create("/mixed", "through Zoetrope");
       await zk.create("/mixed/e", null, { ephemeral: true });
       await other.sync("/mixed");

@@ -10,7 +10,7 @@ import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 
 function clientOf(port: number): ZooKeeper {
-  const zk = connect(`127.0.0.1:${port}`, { timeoutMs: 8000 });
+  const zk = connect(`127.0.0.1:${port}`, { sessionTimeoutMs: 8000 });
   onTestFinished(() => zk.close().catch(() => {}));
   return zk;
 }

@@ -34,7 +34,7 @@ async function learnsFromFollower(ensemble: Ensemble): Promise<void> {
 }
 
 function clientOf(server: ServerProcess): ZooKeeper {
-  const zk = connect(server.address, { timeoutMs: 3000 });
+  const zk = connect(server.address, { sessionTimeoutMs: 3000 });
   onTestFinished(() => zk.close().catch(() => {}));
   return zk;
 }

@@ -25,7 +25,7 @@ export class SteadyWriter {
 
   private constructor(addresses: string, name: string, timeoutMs: number) {
     this.name = name;
-    this.zk = connect(addresses, { timeoutMs });
+    this.zk = connect(addresses, { sessionTimeoutMs: timeoutMs });
   }
 
   /** The session owns the ephemeral node /alive-NAME; writes are below /load. */
@@ -67,7 +67,7 @@ export class SteadyWriter {
 
 /** All children of /load with their data, as one server returns them after a sync. */
 export async function loadOf(server: ServerProcess): Promise<Map<string, string>> {
-  const zk = connect(server.address, { timeoutMs: 10_000 });
+  const zk = connect(server.address, { sessionTimeoutMs: 10_000 });
   try {
     await zk.connected();
     await zk.sync("/load");

@@ -45,7 +45,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     await ensemble.serves().catch((error: Error) => {
       throw new Error(`${server.id} to ${step}: ${error.message}\n${ensemble.logs}`);
     });
-    const zk = connect(ensemble.addresses, { timeoutMs: 15_000 });
+    const zk = connect(ensemble.addresses, { sessionTimeoutMs: 15_000 });
     await zk.create(`/${server.id}-${step}`, null);
     await zk.close();
   }

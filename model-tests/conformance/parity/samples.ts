@@ -14,6 +14,7 @@ import { observedServerMachine } from "../../../spec/ensemble/observed-server.ma
 import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
+import { contenderMachine } from "../../../spec/recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.machine.ts";
 import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
@@ -172,6 +173,10 @@ const clientConnection = samples(
   },
 );
 
+const contender = samples(contenderMachine, none, {
+  CONFIRMED: record({ timeoutMs: fc.constant(30_000), ageMs: pick(0, 5000, 13_000, 20_000) }),
+});
+
 const transfer = samples(leadershipTransferMachine, record({ self: server, answerLimitMs: fc.constant(500) }), {
   TRANSFER_ORDERED: record({ successor: server, objection: pick(null, null, null, "this server does not lead") }),
   SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
@@ -223,6 +228,7 @@ const all = [
   transfer,
   recovery,
   clientConnection,
+  contender,
   serving,
   samples(forwardedWriteMachine, none, {}),
   samples(leaseRenewalMachine, none, {

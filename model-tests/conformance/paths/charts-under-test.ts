@@ -303,6 +303,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       clientSetting("of two servers", 200, { servers: 2, credentials: false }),
       clientSetting("of one server, with credentials", 200, { servers: 1, credentials: true }),
+      clientSetting("that outlives its sessions", 200, { servers: 1, credentials: false, outlivesSessions: true }),
       clientSetting("of one server, with a login", 190, { servers: 1, credentials: false, login: true }),
       {
         ...clientSetting("that logs in to write", 190, {

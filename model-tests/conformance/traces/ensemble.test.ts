@@ -18,7 +18,7 @@ test("traces of three processes, one of which is killed and restarted, are accep
     servers: 3,
     ownSettings: ({ id }) => [`zoetrope.traceFile=${files[id - 1]}`],
   });
-  const zk = connect(ensemble.addresses, { timeoutMs: 10_000 });
+  const zk = connect(ensemble.addresses, { sessionTimeoutMs: 10_000 });
   await zk.connected();
   const write = (name: string) =>
     Promise.all(Array.from({ length: 100 }, (_, i) => zk.create(`/${name}-${i}`, name).catch(() => {})));

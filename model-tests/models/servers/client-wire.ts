@@ -37,6 +37,7 @@ export class ClientWire {
       socketClosed: (socket, error) => core.socketClosed(socket, error),
       timerFired: (id) => core.timerFired(id),
       turnEnded: () => core.turnEnded(),
+      waits: core.waits,
       get pending() {
         return core.pending;
       },

@@ -78,7 +78,7 @@ function refusalIn(answer: string): string {
 
 /** A `sync` is answered when the server has applied everything that the leader had committed. */
 async function caughtUp(address: string): Promise<{ id: number | null; config: string; problem: string | null }> {
-  const zk = connect(address, { timeoutMs: PATIENCE_MS });
+  const zk = connect(address, { sessionTimeoutMs: PATIENCE_MS });
   const late = new AbortController();
   let id: number | null = null;
   let config = "";

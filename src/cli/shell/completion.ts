@@ -1,6 +1,6 @@
 /** Tab completion of commands and paths (JLineZNodeCompleter). */
 import type { ZooKeeper } from "../../client/index.ts";
-import { childPath } from "../../client/shell/subtree.ts";
+import { childPath } from "../../client/paths.ts";
 
 /** Candidates for the last word of a line, and that word, in readline's format. */
 export async function complete(

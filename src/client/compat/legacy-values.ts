@@ -45,7 +45,13 @@ export function fromAcl(acl: readonly Acl[]): ACL[] {
   return acl.map(({ perms, scheme, id }) => new ACL(perms, new Id(scheme, id)));
 }
 
-class StateValue {
+export class State {
+  static readonly DISCONNECTED = new State("DISCONNECTED", 0);
+  static readonly SYNC_CONNECTED = new State("SYNC_CONNECTED", 3);
+  static readonly AUTH_FAILED = new State("AUTH_FAILED", 4);
+  static readonly CONNECTED_READ_ONLY = new State("CONNECTED_READ_ONLY", 5);
+  static readonly SASL_AUTHENTICATED = new State("SASL_AUTHENTICATED", 6);
+  static readonly EXPIRED = new State("EXPIRED", -122);
   readonly name: string;
   readonly code: number;
 
@@ -67,17 +73,6 @@ class StateValue {
   }
 }
 
-export type { StateValue };
-
-export const State = {
-  DISCONNECTED: new StateValue("DISCONNECTED", 0),
-  SYNC_CONNECTED: new StateValue("SYNC_CONNECTED", 3),
-  AUTH_FAILED: new StateValue("AUTH_FAILED", 4),
-  CONNECTED_READ_ONLY: new StateValue("CONNECTED_READ_ONLY", 5),
-  SASL_AUTHENTICATED: new StateValue("SASL_AUTHENTICATED", 6),
-  EXPIRED: new StateValue("EXPIRED", -122),
-} as const;
-
 export class Event {
   static readonly NODE_CREATED = 1;
   static readonly NODE_DELETED = 2;
@@ -85,9 +80,9 @@ export class Event {
   static readonly NODE_CHILDREN_CHANGED = 4;
   readonly type: number;
   readonly name: string;
-  readonly path: string | undefined;
+  readonly path: string;
 
-  constructor(type: number, name: string, path?: string) {
+  constructor(type: number, name: string, path: string) {
     this.type = type;
     this.name = name;
     this.path = path;
@@ -101,12 +96,12 @@ export class Event {
     return this.name;
   }
 
-  getPath(): string | undefined {
+  getPath(): string {
     return this.path;
   }
 
   toString(): string {
-    return `${this.name}[${this.type}]${this.path === undefined ? "" : `@${this.path}`}`;
+    return `${this.name}[${this.type}]${this.path ? `@${this.path}` : ""}`;
   }
 }
 
@@ -167,6 +162,7 @@ const create = (code: number, path?: string): ExceptionError =>
   new ExceptionError(code, NAMES.get(code) ?? `CODE_${code}`, path);
 
 export const Exception = Object.assign(ExceptionError, CODES, { create });
+export type Exception = ExceptionError;
 
 /** Converts an error to the old client's form, without a path; `cause` is the original error. */
 export function toException(error: unknown): Error {

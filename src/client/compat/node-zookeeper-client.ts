@@ -1,17 +1,21 @@
 /**
  * The API of the npm package node-zookeeper-client 1.1, implemented with this client: the same calls, arguments, events
- * and error codes. Existing programs run unchanged; in addition, they reconnect after a lost connection and are never
- * terminated by an error that they cannot catch.
+ * and error codes, in the same order. test/differential/node-zookeeper-client.test.ts compares the two under faults.
  */
 import { EventEmitter } from "node:events";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { soon } from "../connection/completions.ts";
 import {
   ConnectionLoss,
   connect,
+  type MultiResult,
   type SessionState,
   type WatchedEvent,
   type Watcher,
   type ZooKeeper,
+  type ZooKeeperError,
 } from "../index.ts";
+import { childPath } from "../paths.ts";
 import {
   ACL,
   CreateMode,
@@ -24,30 +28,38 @@ import {
   long,
   Permission,
   State,
-  type StateValue,
   toAcl,
   toException,
 } from "./legacy-values.ts";
 
+export type { LegacyStat as Stat, LegacyTransaction as Transaction };
 export { ACL, CreateMode, Event, Exception, Id, Permission, State };
 
 /** For `import zookeeper from …`, which modules use because the old package is CommonJS. */
 export default { createClient, ACL, CreateMode, Event, Exception, Id, Permission, State };
 
-export interface Options {
+export interface Option {
   /** In ms. Default 30000. */
-  readonly sessionTimeout?: number;
+  sessionTimeout: number;
   /** Upper bound of the delay between connection attempts in ms. Default 1000. */
-  readonly spinDelay?: number;
-  /** Number of retries of an operation after a lost connection. Default 0. */
-  readonly retries?: number;
+  spinDelay: number;
+  /** Number of retries of an operation whose answer was lost. Default 0. */
+  retries: number;
+  /** With the password: continues that session. */
+  sessionId?: Buffer;
+  sessionPassword?: Buffer;
 }
 
-type Callback<Results extends unknown[] = []> = (error: Error | null | undefined, ...results: Partial<Results>) => void;
-type AnyCallback = (error: Error | null | undefined, ...results: never[]) => void;
+/** After an error there are no results. As in the old package's types, that is not declared. */
+type Callback<Results extends unknown[] = []> = (error: Error | Exception | null, ...results: Results) => void;
+type AnyCallback = (error: Error | null, ...results: never[]) => void;
 type OldWatcher = (event: Event) => void;
+/** Data, ACL or mode, recognised by its type. */
+type Part = Buffer | readonly ACL[] | number | null | undefined;
 
-const STATES: Readonly<Record<SessionState, readonly StateValue[]>> = {
+const MOST_BYTES = 1024 * 1024;
+
+const STATES: Readonly<Record<SessionState, readonly State[]>> = {
   Disconnected: [State.DISCONNECTED],
   SyncConnected: [State.SYNC_CONNECTED],
   ConnectedReadOnly: [State.CONNECTED_READ_ONLY],
@@ -57,7 +69,7 @@ const STATES: Readonly<Record<SessionState, readonly StateValue[]>> = {
   Closed: [State.DISCONNECTED],
 };
 
-const STATE_EVENTS = new Map<StateValue, string>([
+const STATE_EVENTS = new Map<State, string>([
   [State.DISCONNECTED, "disconnected"],
   [State.SYNC_CONNECTED, "connected"],
   [State.CONNECTED_READ_ONLY, "connectedReadOnly"],
@@ -65,7 +77,7 @@ const STATE_EVENTS = new Map<StateValue, string>([
   [State.AUTH_FAILED, "authenticationFailed"],
 ]);
 
-const CONNECTION_STATES = new Map<StateValue, number>([
+const CONNECTION_STATES = new Map<State, number>([
   [State.DISCONNECTED, 0],
   [State.SYNC_CONNECTED, 2],
   [State.CONNECTED_READ_ONLY, 3],
@@ -80,25 +92,28 @@ const EVENTS: Partial<Record<WatchedEvent["type"], readonly [type: number, name:
   NodeChildrenChanged: [Event.NODE_CHILDREN_CHANGED, "NODE_CHILDREN_CHANGED"],
 };
 
-export function createClient(connectionString: string, options: Options = {}): Client {
+export function createClient(connectionString: string, options: Partial<Option> = {}): Client {
   return new Client(connectionString, options);
 }
 
 export class Client extends EventEmitter {
+  readonly options: Option;
   readonly #connectionString: string;
-  readonly #options: Required<Options>;
+  /** By the program's function. One that is set twice for the data or for the children of a node is called once. */
+  readonly #watchers = { data: new WeakMap<OldWatcher, Watcher>(), children: new WeakMap<OldWatcher, Watcher>() };
   #zk: ZooKeeper | null = null;
-  #state: StateValue = State.DISCONNECTED;
+  #state: State = State.DISCONNECTED;
 
-  constructor(connectionString: string, options: Options = {}) {
+  constructor(connectionString: string, options: Partial<Option> = {}) {
     super();
     if (typeof connectionString !== "string" || connectionString === "") {
       throw new Error("connectionString must be an non-empty string.");
     }
+    const { sessionTimeout = 30_000, spinDelay = 1000, retries = 0 } = options ?? {};
     this.#connectionString = connectionString;
-    this.#options = { sessionTimeout: 30_000, spinDelay: 1000, retries: 0, ...options };
+    this.options = { ...options, sessionTimeout, spinDelay, retries };
     // Registered first, so that "connected" is emitted before the program's own listeners for "state" are called.
-    this.on("state", (state: StateValue) => {
+    this.on("state", (state: State) => {
       const event = STATE_EVENTS.get(state);
       if (event !== undefined) this.emit(event);
     });
@@ -117,7 +132,11 @@ export class Client extends EventEmitter {
     return { state: CONNECTION_STATES.get(this.#state) ?? 0 };
   }
 
-  getState(): StateValue {
+  get state(): State {
+    return this.#state;
+  }
+
+  getState(): State {
     return this.#state;
   }
 
@@ -130,7 +149,7 @@ export class Client extends EventEmitter {
   }
 
   getSessionTimeout(): number {
-    return this.#zk?.sessionTimeoutMs ?? this.#options.sessionTimeout;
+    return this.#zk?.sessionTimeoutMs ?? this.options.sessionTimeout;
   }
 
   addAuthInfo(scheme: string, auth: Buffer): void {
@@ -140,106 +159,154 @@ export class Client extends EventEmitter {
       .catch(() => {});
   }
 
-  /** (path, [data], [acls], [mode], callback) */
+  create(path: string, callback: Callback<[string]>): void;
+  create(path: string, a: Part, callback: Callback<[string]>): void;
+  create(path: string, a: Part, b: Part, callback: Callback<[string]>): void;
+  create(path: string, a: Part, b: Part, c: Part, callback: Callback<[string]>): void;
   create(path: string, ...rest: readonly unknown[]): void {
-    const { data, acls, mode, callback } = createArguments(rest);
-    const options = { acl: toAcl(acls), ephemeral: (mode & 1) !== 0, sequential: (mode & 2) !== 0 };
-    this.#run(path, callback, async (zk) => [await zk.create(path, data, options)]);
+    validatePath(path);
+    const { data, options, callback } = createArguments(rest);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.create(path, data, options),
+      (created) => [created],
+    );
   }
 
-  /** Also creates missing ancestors, with the same data. (path, [data], [acls], [mode], callback) */
+  /** Also creates missing ancestors, with the same data. */
+  mkdirp(path: string, callback: Callback<[string]>): void;
+  mkdirp(path: string, a: Part, callback: Callback<[string]>): void;
+  mkdirp(path: string, a: Part, b: Part, callback: Callback<[string]>): void;
+  mkdirp(path: string, a: Part, b: Part, c: Part, callback: Callback<[string]>): void;
   mkdirp(path: string, ...rest: readonly unknown[]): void {
     const { data, acls, mode, callback } = createArguments(rest);
+    validate(path, callback);
     let current = "";
-    const next = (names: readonly string[]): void => {
-      const [name, ...others] = names;
+    const next = ([name, ...others]: readonly string[]): void => {
       if (name === undefined) return void callback(null, current);
       current += `/${name}`;
-      this.create(current, data ?? undefined, acls, mode, (error?: Error | null) => {
-        if (error && (error as { code?: number }).code !== Exception.NODE_EXISTS) callback(error, current);
+      this.create(current, data, acls, mode, (error) => {
+        if (error && codeOf(error) !== Exception.NODE_EXISTS) callback(error, current);
         else next(others);
       });
     };
     next(path.split("/").slice(1));
   }
 
-  /** (path, [version], callback) */
+  remove(path: string, callback: Callback): void;
+  remove(path: string, version: number, callback: Callback): void;
   remove(path: string, ...rest: readonly unknown[]): void {
-    const [version, callback] = optional<number, Callback>(rest, -1);
-    this.#run(path, callback, async (zk) => {
-      await zk.delete(path, version);
-      return [];
-    });
+    const [version, callback] = versioned<Callback>(rest);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.delete(path, version),
+      () => [],
+    );
   }
 
-  /** (path, [version], callback) */
+  removeRecursive(path: string, callback: Callback): void;
+  removeRecursive(path: string, version: number, callback: Callback): void;
   removeRecursive(path: string, ...rest: readonly unknown[]): void {
-    const [version, callback] = optional<number, Callback>(rest, -1);
-    this.#run(path, callback, async (zk) => {
-      for (const node of (await subtree(zk, path)).reverse()) {
-        await zk.delete(node, version).catch((error: { code?: number }) => {
-          if (error.code !== Exception.NO_NODE) throw error;
-        });
-      }
-      return [];
-    });
+    const [version, callback] = versioned<Callback>(rest);
+    validate(path, callback);
+    const next = (paths: string[]): void => {
+      const last = paths.pop();
+      if (last === undefined) return callback(null);
+      this.remove(last, version, (error) =>
+        error && codeOf(error) !== Exception.NO_NODE ? callback(error) : next(paths),
+      );
+    };
+    this.listSubTreeBFS(path, (error, paths) => (error ? callback(error) : next(paths)));
   }
 
   /** Paths from the top down (breadth first). */
   listSubTreeBFS(path: string, callback: Callback<[string[]]>): void {
-    this.#run(path, callback, async (zk) => [await subtree(zk, path)]);
+    validate(path, callback);
+    const found = [path];
+    const next = (at: number): void => {
+      const parent = found[at];
+      if (parent === undefined) return callback(null, found);
+      this.getChildren(parent, (error, names) => {
+        if (error) return (callback as AnyCallback)(error);
+        for (const name of names) found.push(childPath(parent, name));
+        next(at + 1);
+      });
+    };
+    next(0);
   }
 
-  /** (path, data, [version], callback) */
-  setData(path: string, data: Buffer | null | undefined, ...rest: readonly unknown[]): void {
-    const [version, callback] = optional<number, Callback<[LegacyStat]>>(rest, -1);
-    this.#run(path, callback, async (zk) => [legacyStat(await zk.setData(path, data ?? null, version))]);
+  setData(path: string, data: Buffer | null, callback: Callback<[LegacyStat]>): void;
+  setData(path: string, data: Buffer | null, version: number, callback: Callback<[LegacyStat]>): void;
+  setData(path: string, data: Buffer | null, ...rest: readonly unknown[]): void {
+    const [version, callback] = versioned<AnyCallback>(rest);
+    const bytes = copyOf(data);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.setData(path, bytes, version),
+      (stat) => [legacyStat(stat)],
+    );
   }
 
-  /** (path, [watcher], callback) */
+  getData(path: string, callback: Callback<[Buffer, LegacyStat]>): void;
+  getData(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[Buffer, LegacyStat]>): void;
   getData(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = optional<OldWatcher | undefined, Callback<[Buffer | undefined, LegacyStat]>>(
-      rest,
-      undefined,
+    const [watcher, callback] = this.#watched("data", rest);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.getData(path, watcher),
+      ({ data, stat }) => [data ?? undefined, legacyStat(stat)],
     );
-    this.#run(path, callback, async (zk) => {
-      const { data, stat } = await zk.getData(path, watching(watcher));
-      return [data ?? undefined, legacyStat(stat)];
-    });
   }
 
-  /** (path, [watcher], callback) */
+  /** The Stat is null if there is no such node. */
+  exists(path: string, callback: Callback<[LegacyStat]>): void;
+  exists(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[LegacyStat]>): void;
   exists(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = optional<OldWatcher | undefined, Callback<[LegacyStat | null]>>(rest, undefined);
-    this.#run(path, callback, async (zk) => {
-      const stat = await zk.exists(path, watching(watcher));
-      return [stat === null ? null : legacyStat(stat)];
-    });
+    const [watcher, callback] = this.#watched("data", rest);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.exists(path, watcher),
+      (stat) => [stat && legacyStat(stat)],
+    );
   }
 
-  /** (path, [watcher], callback) */
+  getChildren(path: string, callback: Callback<[string[], LegacyStat]>): void;
+  getChildren(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[string[], LegacyStat]>): void;
   getChildren(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = optional<OldWatcher | undefined, Callback<[readonly string[], LegacyStat]>>(
-      rest,
-      undefined,
+    const [watcher, callback] = this.#watched("children", rest);
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.getChildren2(path, watcher),
+      ({ children, stat }) => [children, legacyStat(stat)],
     );
-    this.#run(path, callback, async (zk) => {
-      const { children, stat } = await zk.getChildren2(path, watching(watcher));
-      return [children, legacyStat(stat)];
-    });
   }
 
   getACL(path: string, callback: Callback<[ACL[], LegacyStat]>): void {
-    this.#run(path, callback, async (zk) => {
-      const { acl, stat } = await zk.getAcl(path);
-      return [fromAcl(acl), legacyStat(stat)];
-    });
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.getAcl(path),
+      ({ acl, stat }) => [fromAcl(acl), legacyStat(stat)],
+    );
   }
 
-  /** (path, acls, [version], callback) */
+  setACL(path: string, acls: readonly ACL[], callback: Callback<[LegacyStat]>): void;
+  setACL(path: string, acls: readonly ACL[], version: number, callback: Callback<[LegacyStat]>): void;
   setACL(path: string, acls: readonly ACL[], ...rest: readonly unknown[]): void {
-    const [version, callback] = optional<number, Callback<[LegacyStat]>>(rest, -1);
-    this.#run(path, callback, async (zk) => [legacyStat(await zk.setAcl(path, toAcl(acls), version))]);
+    const [version, callback] = versioned<AnyCallback>(rest);
+    if (!Array.isArray(acls) || acls.length === 0) throw new Error("acls must be a non-empty array.");
+    this.#run(
+      path,
+      callback,
+      (zk) => zk.setAcl(path, toAcl(acls), version),
+      (stat) => [legacyStat(stat)],
+    );
   }
 
   transaction(): LegacyTransaction {
@@ -250,42 +317,62 @@ export class Client extends EventEmitter {
 
   #client(): ZooKeeper {
     if (this.#zk !== null) return this.#zk;
-    const { sessionTimeout, spinDelay } = this.#options;
-    const backoff = { firstMs: Math.min(25, spinDelay), longestMs: spinDelay };
-    this.#zk = connect(this.#connectionString, { timeoutMs: sessionTimeout, backoff });
-    this.#zk.onState((state) => {
-      for (const value of STATES[state]) this.#enter(value);
+    const { sessionTimeout, spinDelay, sessionId: id, sessionPassword: password } = this.options;
+    this.#zk = connect(this.#connectionString, {
+      sessionTimeoutMs: Math.trunc(Number(sessionTimeout)),
+      backoff: { firstMs: Math.min(25, spinDelay), longestMs: spinDelay },
+      renewSession: false,
+      localExpiry: false,
+      holdsRequests: true,
+      ...(id && password && { session: { id: id.readBigInt64BE() as SessionId, password } }),
     });
+    this.#zk.onState((state) => soon(() => STATES[state].forEach((value) => void this.#enter(value))));
     return this.#zk;
   }
 
-  #enter(state: StateValue): void {
+  #enter(state: State): void {
     if (this.#state === state) return;
     this.#state = state;
     this.emit("state", state);
   }
 
-  #run(path: string, callback: AnyCallback, operation: (zk: ZooKeeper) => Promise<readonly unknown[]>): void {
-    validatePath(path);
-    if (typeof callback !== "function") throw new Error("callback must be a function.");
-    const told = callback as (...told: unknown[]) => void;
-    this.#attempts(operation).then(
-      // Called outside of the promise, so that errors thrown by the callback do not become rejections.
-      (results) => queueMicrotask(() => told(null, ...results)),
-      (error: unknown) => queueMicrotask(() => told(toException(error))),
-    );
+  /** `(watcher, callback)` or `(callback)`. */
+  #watched(kind: "data" | "children", [first, second]: readonly unknown[]): [Watcher | undefined, AnyCallback] {
+    if (!second || typeof first !== "function") return [undefined, (second || first) as AnyCallback];
+    const old = first as OldWatcher;
+    const watcher: Watcher =
+      this.#watchers[kind].get(old) ??
+      (({ type, path }) => {
+        const event = EVENTS[type];
+        // The end of the session is reported as a state, not to watchers.
+        if (event !== undefined) soon(() => old(new Event(event[0], event[1], path as string)));
+      });
+    this.#watchers[kind].set(old, watcher);
+    return [watcher, second as AnyCallback];
   }
 
-  async #attempts<T>(operation: (zk: ZooKeeper) => Promise<T>): Promise<T> {
+  /**
+   * Callbacks, watchers and states all reach the program one microtask after the client has told this layer, so they
+   * keep their order, and what a callback throws does not become a rejection.
+   */
+  #run<T>(
+    path: string,
+    callback: AnyCallback,
+    operation: (zk: ZooKeeper) => Promise<T>,
+    results: (value: T) => readonly unknown[],
+    attempt = 0,
+  ): void {
+    validate(path, callback);
     const zk = this.#client();
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await operation(zk);
-      } catch (error) {
-        if (!(error instanceof ConnectionLoss) || attempt >= this.#options.retries) throw error;
-        await zk.wait(Math.min(1000 * 2 ** attempt, this.getSessionTimeout()));
-      }
-    }
+    operation(zk).then(
+      (value) => soon(() => callback(null, ...(results(value) as never[]))),
+      (error: unknown) => {
+        if (!(error instanceof ConnectionLoss) || attempt >= this.options.retries)
+          return soon(() => callback(toException(error)));
+        const again = () => this.#run(path, callback, operation, results, attempt + 1);
+        zk.after(Math.min(1000 * 2 ** attempt, this.getSessionTimeout()), again);
+      },
+    );
   }
 }
 
@@ -298,11 +385,9 @@ class LegacyTransaction {
     this.#client = client;
   }
 
-  /** (path, [data], [acls], [mode]) */
-  create(path: string, ...rest: readonly unknown[]): this {
+  create(path: string, a?: Part, b?: Part, c?: Part): this {
     validatePath(path);
-    const { data, acls, mode } = createArguments(rest);
-    const options = { acl: toAcl(acls), ephemeral: (mode & 1) !== 0, sequential: (mode & 2) !== 0 };
+    const { data, options } = createArguments([a, b, c]);
     this.#ops.push({ type: "create", path, data, options });
     return this;
   }
@@ -315,7 +400,7 @@ class LegacyTransaction {
 
   setData(path: string, data: Buffer | null | undefined, version = -1): this {
     validatePath(path);
-    this.#ops.push({ type: "setData", path, data: data ?? null, version });
+    this.#ops.push({ type: "setData", path, data: copyOf(data), version });
     return this;
   }
 
@@ -325,27 +410,33 @@ class LegacyTransaction {
     return this;
   }
 
-  commit(callback: Callback<[unknown[]]>): void {
-    const told = (error: Error | undefined, results?: unknown[]) => queueMicrotask(() => callback(error, results));
+  commit(callback: Callback<[OpResult[]]>): void {
+    validate("/", callback);
+    const told = (error: Error | null, ...results: OpResult[][]) =>
+      soon(() => callback(error, ...(results as [OpResult[]])));
+    const resultOf = (result: MultiResult): OpResult => {
+      const type = OPCODES[result.type];
+      if (result.type === "create") return { type, path: result.path };
+      return result.type === "setData" ? { type, stat: legacyStat(result.stat) } : { type };
+    };
     this.#client()
       .multi(this.#ops)
       .then(
-        (results) =>
-          told(
-            undefined,
-            results.map((result) => {
-              const type = OPCODES[result.type];
-              if (result.type === "create") return { type, path: result.path };
-              return result.type === "setData" ? { type, stat: legacyStat(result.stat) } : { type };
-            }),
-          ),
-        (error: { results?: readonly number[] | null }) =>
+        (results) => told(null, results.map(resultOf)),
+        (error: ZooKeeperError) =>
           told(
             toException(error),
-            error.results?.map((err) => ({ type: ERROR_OPCODE, err })),
+            ...(error.results ? [error.results.map((err) => ({ type: ERROR_OPCODE, err }))] : []),
           ),
       );
   }
+}
+
+interface OpResult {
+  readonly type: number;
+  readonly path?: string;
+  readonly stat?: LegacyStat;
+  readonly err?: number;
 }
 
 const OPCODES = { create: 1, delete: 2, setData: 5, check: 13 } as const;
@@ -358,32 +449,32 @@ function createArguments(given: readonly unknown[]) {
   const mode = (given.find((value) => typeof value === "number") as number | undefined) ?? CreateMode.PERSISTENT;
   const callback = given.find((value) => typeof value === "function") as Callback<[string]>;
   if (acls.length === 0) throw new Error("acls must be a non-empty array.");
-  return { data: data ?? null, acls, mode, callback };
+  const options = { acl: toAcl(acls), ephemeral: (mode & 1) !== 0, sequential: (mode & 2) !== 0 };
+  return { data: copyOf(data), acls, mode, options, callback };
 }
 
-/** `(value, callback)` or `(callback)`. */
-function optional<T, C>(given: readonly unknown[], missing: T): [T, C] {
-  return given.length > 1 && given[1] !== undefined
-    ? [(given[0] as T) ?? missing, given[1] as C]
-    : [missing, given[0] as C];
+/** The program may change its buffer before a retry. */
+function copyOf(data: Buffer | null | undefined): Buffer | null {
+  if (data === null || data === undefined) return null;
+  if (!Buffer.isBuffer(data)) throw new Error("data must be a valid buffer, null or undefined.");
+  if (data.length > MOST_BYTES) throw new Error(`data must be equal of smaller than ${MOST_BYTES} bytes.`);
+  return Buffer.from(data);
 }
 
-function watching(watcher: OldWatcher | undefined): Watcher | undefined {
-  if (typeof watcher !== "function") return undefined;
-  return ({ type, path }) => {
-    const event = EVENTS[type];
-    // The end of the session is reported as a state, not to watchers.
-    if (event !== undefined) watcher(new Event(event[0], event[1], path ?? undefined));
-  };
+/** `(version, callback)` or `(callback)`. */
+function versioned<C>([first, second]: readonly unknown[]): [number, C] {
+  if (!second) return [-1, first as C];
+  if (typeof first !== "number") throw new Error("version must be a number.");
+  return [first, second as C];
 }
 
-async function subtree(zk: ZooKeeper, path: string): Promise<string[]> {
-  const found = [path];
-  for (const node of found) {
-    const children = await zk.getChildren(node);
-    for (const child of children) found.push(node === "/" ? `/${child}` : `${node}/${child}`);
-  }
-  return found;
+function codeOf(error: Error): number | undefined {
+  return (error as Exception).code;
+}
+
+function validate(path: unknown, callback: unknown): void {
+  validatePath(path);
+  if (typeof callback !== "function") throw new Error("callback must be a function.");
 }
 
 function validatePath(path: unknown): void {

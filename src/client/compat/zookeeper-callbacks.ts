@@ -1,6 +1,7 @@
 /** The callbacks of the npm package zookeeper 7 (`a_get`, `aw_get`, …), its events and error codes. */
 import { EventEmitter } from "node:events";
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
+import { soon } from "../connection/completions.ts";
 import {
   type ZooKeeper as Client,
   type ClientOptions,
@@ -69,13 +70,15 @@ export class CallbackZooKeeper extends EventEmitter {
             session: { id: BigInt.asIntN(64, BigInt(`0x${id}`)) as SessionId, password: Buffer.from(password, "hex") },
           };
     const options: ClientOptions = {
-      ...(config.timeout === undefined ? {} : { timeoutMs: config.timeout }),
+      ...(config.timeout === undefined ? {} : { sessionTimeoutMs: Math.trunc(Number(config.timeout)) }),
+      renewSession: false,
+      localExpiry: false,
       ...session,
     };
     const zk = connect(config.connect, options);
     this.#zk = zk;
     this.#end = 0;
-    zk.onState((state) => this.#entered(state));
+    zk.onState((state) => soon(() => this.#entered(state)));
     return this;
   }
 
@@ -86,9 +89,9 @@ export class CallbackZooKeeper extends EventEmitter {
     const told = typeof options === "function" ? options : callback;
     this.init(typeof options === "function" ? {} : options);
     const client = this.#client();
-    client.connected().then(
-      () => queueMicrotask(() => told?.(null, this)),
-      (error: unknown) => queueMicrotask(() => told?.(error)),
+    client.connected({ timeoutMs: Number.POSITIVE_INFINITY }).then(
+      () => soon(() => told?.(null, this)),
+      (error: unknown) => soon(() => told?.(error)),
     );
   }
 
@@ -108,7 +111,11 @@ export class CallbackZooKeeper extends EventEmitter {
       container: flags === 4,
       ...(isTtl ? { ttlMs: ttl } : {}),
     };
-    return this.#run(callback, async (zk) => [await zk.create(path, data ?? null, options)]);
+    return this.#run(
+      callback,
+      (zk) => zk.create(path, data ?? null, options),
+      (value) => [value],
+    );
   }
 
   a_exists(path: string, watch: boolean, callback: Callback): number {
@@ -128,11 +135,19 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   a_get_children(path: string, watch: boolean, callback: Callback): number {
-    return this.#run(callback, async (zk) => [await zk.getChildren(path, this.#emitting(watch))]);
+    return this.#run(
+      callback,
+      (zk) => zk.getChildren(path, this.#emitting(watch)),
+      (value) => [value],
+    );
   }
 
   aw_get_children(path: string, watcher: WatchCallback, callback: Callback): number {
-    return this.#run(callback, async (zk) => [await zk.getChildren(path, calling(watcher))]);
+    return this.#run(
+      callback,
+      (zk) => zk.getChildren(path, calling(watcher)),
+      (value) => [value],
+    );
   }
 
   a_get_children2(path: string, watch: boolean, callback: Callback): number {
@@ -144,43 +159,54 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   a_set(path: string, data: Data, version: number, callback: Callback): number {
-    return this.#run(callback, async (zk) => [this.#stat(await zk.setData(path, data ?? null, version))]);
+    return this.#run(
+      callback,
+      (zk) => zk.setData(path, data ?? null, version),
+      (stat) => [this.#stat(stat)],
+    );
   }
 
   a_delete_(path: string, version: number, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      await zk.delete(path, version);
-      return [];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.delete(path, version),
+      () => [],
+    );
   }
 
   a_get_acl(path: string, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      const { acl, stat } = await zk.getAcl(path);
-      return [acl.map(({ perms, scheme, id }) => ({ perms, scheme, auth: id })), this.#stat(stat)];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.getAcl(path),
+      ({ acl, stat }) => {
+        return [acl.map(({ perms, scheme, id }) => ({ perms, scheme, auth: id })), this.#stat(stat)];
+      },
+    );
   }
 
   a_set_acl(path: string, version: number, acl: readonly OldAcl[], callback: Callback): number {
     const acls: Acl[] = acl.map(({ perms, perm, scheme, auth }) => ({ perms: perms ?? perm ?? 0, scheme, id: auth }));
-    return this.#run(callback, async (zk) => {
-      await zk.setAcl(path, acls, version);
-      return [];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.setAcl(path, acls, version),
+      () => [],
+    );
   }
 
   add_auth(scheme: string, auth: string, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      await zk.addAuth(scheme, auth);
-      return [];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.addAuth(scheme, auth),
+      () => [],
+    );
   }
 
   a_sync(path: string, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      await zk.sync(path);
-      return [path];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.sync(path),
+      () => [path],
+    );
   }
 
   a_getconfig(watch: boolean, callback: Callback): number {
@@ -217,11 +243,9 @@ export class CallbackZooKeeper extends EventEmitter {
       }
     };
     make().then(
-      () => queueMicrotask(() => callback(null, true)),
+      () => soon(() => callback(null, true)),
       (error: unknown) =>
-        queueMicrotask(() =>
-          callback(new Error(`Zookeeper Error: code=${codeOf(error)}   ${errorText(codeOf(error))}`)),
-        ),
+        soon(() => callback(new Error(`Zookeeper Error: code=${codeOf(error)}   ${errorText(codeOf(error))}`))),
     );
   }
 
@@ -279,11 +303,13 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   #exists(path: string, watcher: Watcher | undefined, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      const stat = await zk.exists(path, watcher);
-      if (stat === null) throw new ZooKeeperError(CONSTANTS.ZNONODE, path);
-      return [this.#stat(stat)];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.exists(path, watcher),
+      (stat) => {
+        return stat && [this.#stat(stat)];
+      },
+    );
   }
 
   #get(path: string, watcher: Watcher | undefined, callback: Callback): number {
@@ -291,28 +317,36 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   #children2(path: string, watcher: Watcher | undefined, callback: Callback): number {
-    return this.#run(callback, async (zk) => {
-      const { children, stat } = await zk.getChildren2(path, watcher);
-      return [children, this.#stat(stat)];
-    });
+    return this.#run(
+      callback,
+      (zk) => zk.getChildren2(path, watcher),
+      ({ children, stat }) => {
+        return [children, this.#stat(stat)];
+      },
+    );
   }
 
   /** For operations that return data and a stat. */
   #config(callback: Callback, read: (zk: Client) => Promise<{ data: Buffer | null; stat: Stat }>): number {
-    return this.#run(callback, async (zk) => {
-      const { data, stat } = await read(zk);
-      return [this.#stat(stat), this.encoding === null || data === null ? data : data.toString(this.encoding)];
-    });
+    return this.#run(
+      callback,
+      (zk) => read(zk),
+      ({ data, stat }) => {
+        return [this.#stat(stat), this.encoding === null || data === null ? data : data.toString(this.encoding)];
+      },
+    );
   }
 
   /** One-shot watches whose events this object emits with their path, for example "changed". */
   #emitting(watch: boolean): Watcher | undefined {
-    if (!watch) return undefined;
-    return ({ type, path }) => {
-      const event = EVENTS[type];
-      if (event !== undefined) this.emit(event[1], this, path);
-    };
+    return watch ? this.#emit : undefined;
   }
+
+  /** One function, so that a watch that is set twice fires once. */
+  readonly #emit: Watcher = ({ type, path }) => {
+    const event = EVENTS[type];
+    if (event !== undefined) soon(() => this.emit(event[1], this, path));
+  };
 
   #stat(stat: Stat) {
     const { czxid, mzxid, pzxid, dataLength, numChildren, version, cversion, aversion, ctime, mtime, ephemeralOwner } =
@@ -333,11 +367,20 @@ export class CallbackZooKeeper extends EventEmitter {
     };
   }
 
-  #run(callback: Callback, operation: (zk: Client) => Promise<readonly unknown[]>): number {
-    const told = callback as (...told: unknown[]) => void;
+  /** Callbacks and events all reach the program one microtask after the client has told this layer, so they keep their order. */
+  #run<T>(
+    callback: Callback,
+    operation: (zk: Client) => Promise<T>,
+    results: (value: T) => readonly unknown[] | null,
+  ): number {
+    const tell = (code: number, values: readonly unknown[]) =>
+      soon(() => callback(code, errorText(code), ...(values as never[])));
     operation(this.#client()).then(
-      (results) => queueMicrotask(() => told(0, errorText(0), ...results)),
-      (error: unknown) => queueMicrotask(() => told(codeOf(error), errorText(codeOf(error)))),
+      (value) => {
+        const values = results(value);
+        tell(values === null ? CONSTANTS.ZNONODE : CONSTANTS.ZOK, values ?? []);
+      },
+      (error: unknown) => tell(codeOf(error), []),
     );
     return CONSTANTS.ZOK;
   }
@@ -346,7 +389,7 @@ export class CallbackZooKeeper extends EventEmitter {
 function calling(watcher: WatchCallback): Watcher {
   return ({ type, path }) => {
     const event = EVENTS[type];
-    if (event !== undefined) watcher(event[0], CONSTANTS.ZOO_CONNECTED_STATE, path ?? "");
+    if (event !== undefined) soon(() => watcher(event[0], CONSTANTS.ZOO_CONNECTED_STATE, path ?? ""));
   };
 }
 

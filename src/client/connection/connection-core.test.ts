@@ -53,7 +53,7 @@ describe("a new list of servers", () => {
 
 describe("opening a session", () => {
   test("the first connection requests a new session and uses the granted timeout", () => {
-    const world = new ScriptedClientWorld("a:1", { timeoutMs: 9000 });
+    const world = new ScriptedClientWorld("a:1", { sessionTimeoutMs: 9000 });
     const request = world.serve({ timeOut: 6000 });
     expect(request).toMatchObject({ sessionId: 0n, timeOut: 9000, lastZxidSeen: 0, readOnly: false });
     expect(world.zk.state).toBe("connected");
@@ -112,7 +112,7 @@ describe("opening a session", () => {
   );
 
   test("a server that does not answer gets an equal share of T", () => {
-    const world = new ScriptedClientWorld("a:1,b:2,c:3", { timeoutMs: 30_000 });
+    const world = new ScriptedClientWorld("a:1,b:2,c:3", { sessionTimeoutMs: 30_000 });
     world.accept();
     world.advance(9_999);
     expect(world.socket.server).toBe("a:1");
@@ -228,7 +228,7 @@ describe("a connection is lost", () => {
 
 describe("keeping the session alive", () => {
   test("a ping is sent every third of T, even while watch events arrive", () => {
-    const world = connected("a:1", { timeoutMs: 30_000 });
+    const world = connected("a:1", { sessionTimeoutMs: 30_000 });
     for (let i = 0; i < 30; i++) {
       world.advance(1000);
       world.event(EventType.dataChanged, "/x");
@@ -242,7 +242,7 @@ describe("keeping the session alive", () => {
   });
 
   test("the client moves to another server two thirds of T after the last answer", () => {
-    const world = connected("a:1,b:2", { timeoutMs: 30_000 });
+    const world = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
     world.advance(7_000);
     world.event(EventType.dataChanged, "/x");
     world.advance(19_999);
@@ -256,7 +256,7 @@ describe("keeping the session alive", () => {
   });
 
   test("the answer to a ping counts as an answer", () => {
-    const world = connected("a:1,b:2", { timeoutMs: 30_000 });
+    const world = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
     for (let i = 0; i < 100; i++) {
       world.advance(10_000);
       for (const ping of world.frames()) world.reply(ping, { zxid: 1 });
@@ -318,7 +318,7 @@ describe("the end of a session", () => {
   });
 
   test("`close` waits at most a third of T for a silent server", async () => {
-    const world = connected("a:1", { timeoutMs: 30_000 });
+    const world = connected("a:1", { sessionTimeoutMs: 30_000 });
     const list = outcomes(world.zk.create("/a"), world.zk.close());
     world.endTurn();
     world.advance(10_000);
@@ -394,7 +394,7 @@ describe("read-only", () => {
   });
 
   test("the client looks for a server that accepts writes, and moves there", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2,c:3", { readOnly: true, timeoutMs: 30_000 });
+    const world = new ScriptedClientWorld("a:1,b:2,c:3", { readOnly: true, sessionTimeoutMs: 30_000 });
     world.serve({ readOnly: true });
     const main = world.socket;
     const ask = (answer: string): void => {

@@ -8,7 +8,7 @@ import {
   clientConnectionMachine,
   type RequestFailure,
 } from "../../../spec/connection/client-connection.machine.ts";
-import type { SessionId } from "../../../spec/vocabulary.ts";
+import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { unreachable } from "../../common/assert.ts";
 import { ChartRunner, type EffectOf } from "../../common/charts/chart-runner.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
@@ -18,7 +18,14 @@ import { JuteError, JuteReader } from "../../common/protocol/jute/jute-reader.ts
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse } from "../../common/protocol/records.ts";
 import { CLOSING, errorFor } from "../errors.ts";
-import { type ClientIoEffect, type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
+import {
+  type ClientEnvironment,
+  type ClientIoEffect,
+  type ClientSocketId,
+  formatAddress,
+  type ServerAddress,
+} from "../io.ts";
+import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
 import { type ClientPhase, SESSION_STATES } from "./client-phase.ts";
 import type { ConnectionCoreOptions } from "./connection-options.ts";
@@ -56,6 +63,9 @@ type ClientRunner = ChartRunner<
 export class ConnectionCore {
   readonly stream: RequestStream;
   readonly timers: ApplicationTimers;
+  /** The limits of the operation that is being called. See `under` in limited-operations.ts. */
+  limit: Limit | null = null;
+  readonly waits = new Set<Limit>();
   /** Number of pending promises for a change of state. */
   #awaited = 0;
   readonly #options: ConnectionCoreOptions;
@@ -79,6 +89,9 @@ export class ConnectionCore {
   #turnAsked = false;
   /** Why the latest connection failed. */
   #failure: Error | undefined;
+  /** The same by server, since the last connection that served. */
+  readonly #failures = new Map<string, string>();
+  #expiryRuns = false;
 
   constructor(options: ConnectionCoreOptions) {
     this.#options = options;
@@ -116,12 +129,31 @@ export class ConnectionCore {
     return (dot < 0 ? state : state.slice(0, dot)) as ClientPhase;
   }
 
-  wallMs(): number {
-    return this.#options.environment.wallMs();
+  get environment(): ClientEnvironment {
+    return this.#options.environment;
   }
 
-  get pending(): number {
-    return this.stream.pending + this.#awaited;
+  get pending(): boolean {
+    return this.#awaited > 0 || this.stream.pending;
+  }
+
+  /** Whether a new session follows an expired one. */
+  get renews(): boolean {
+    return this.#options.renews === true;
+  }
+
+  /** Why there is no connection; undefined if there is one. */
+  get outage(): Error | undefined {
+    if (this.serves) return undefined;
+    const { server } = this.#connection;
+    const reasons = [...this.#failures.values()];
+    if (server !== "" && !this.#failures.has(server)) reasons.push(`${server}: no answer yet`);
+    return new Error(reasons.join("; ") || "no server has answered yet");
+  }
+
+  /** Whether requests are sent at the end of this turn. */
+  get serves(): boolean {
+    return this.#runner.hot.REPLY !== undefined;
   }
 
   get connection(): Readonly<CurrentConnection> {
@@ -145,13 +177,13 @@ export class ConnectionCore {
   }
 
   seal(request: Request): void {
-    this.stream.seal(request);
+    this.stream.seal(request, this.limit);
     this.#flushLater();
   }
 
   addAuth(scheme: string, auth: Buffer | null, request: Request): void {
     if (this.#runner.hot.SEND?.(request) === false) return;
-    this.stream.addAuth(scheme, auth, request, this.#serves());
+    this.stream.addAuth(scheme, auth, request, this.serves);
     this.#flushLater();
   }
 
@@ -163,6 +195,11 @@ export class ConnectionCore {
     return () => {
       this.#awaited--;
     };
+  }
+
+  addWait(limit: Limit): void {
+    this.waits.add(limit);
+    this.#flushLater();
   }
 
   /** Replaces the list of servers. If the present server is not in the new list, another one is connected to at once. */
@@ -195,7 +232,7 @@ export class ConnectionCore {
     const { server } = this.#connection;
     this.#options.report({ level: "info", message: `Connection to ${server} closed`, data: { error: error ?? null } });
     this.#socket = NO_SOCKET;
-    this.#failure = new Error(`${server}: ${error ?? "the connection was closed"}`);
+    this.#failed(error ?? "the connection was closed");
     this.#runner.send({ type: "SOCKET_CLOSED" });
   }
 
@@ -205,6 +242,12 @@ export class ConnectionCore {
       this.#runner.send({ type: "BACKOFF_PASSED" });
       return;
     }
+    if (id === EXPIRY_TIMER) {
+      this.#expiryRuns = false;
+      this.#runner.send({ type: "EXPIRY_PASSED" });
+      return;
+    }
+    if (id.includes(CONNECT_TIMEOUT)) this.#failed("no answer in time");
     const silence = this.#silence;
     if (id === silence?.id) {
       const leftMs = this.#lastHeardMs + silence.delayMs - this.#options.environment.monotonicMs();
@@ -213,14 +256,14 @@ export class ConnectionCore {
         return;
       }
       this.#options.report({ level: "warn", message: `${this.#connection.server} is silent, trying another server` });
-      this.#failure = new Error(`${this.#connection.server}: no answer for ${silence.delayMs} ms`);
+      this.#failed(`no answer for ${silence.delayMs} ms`);
     }
     this.#runner.fire(id);
   }
 
   turnEnded(): void {
     this.#turnAsked = false;
-    if (this.#serves()) this.#flush();
+    if (this.serves) this.#flush();
   }
 
   // ---- incoming
@@ -246,6 +289,7 @@ export class ConnectionCore {
       if (!(error instanceof JuteError || error instanceof StreamError)) throw error;
       const data = { server: this.#connection.server, reason: error.message };
       this.#options.report({ level: "error", message: "The server broke the protocol", data });
+      this.#failed(error.message);
       this.#failure = error;
       this.#runner.send({ type: "PROTOCOL_VIOLATED" });
     }
@@ -301,8 +345,10 @@ export class ConnectionCore {
 
   // ---- outgoing
 
-  #serves(): boolean {
-    return this.#runner.hot.REPLY !== undefined;
+  #failed(reason: string): void {
+    const { server } = this.#connection;
+    this.#failure = new Error(`${server}: ${reason}`);
+    this.#failures.set(server, this.#failure.message);
   }
 
   #flushLater(): void {
@@ -338,6 +384,7 @@ export class ConnectionCore {
         this.#write(this.#login.first());
         break;
       case "session.resume":
+        this.#failures.clear();
         for (const bytes of this.stream.resume()) this.#write(bytes);
         break;
       case "ping.send":
@@ -362,6 +409,20 @@ export class ConnectionCore {
         break;
       case "backoff.stop":
         this.#options.perform({ type: "timer.clear", id: BACKOFF_TIMER });
+        break;
+      case "expiry.start":
+        this.#startExpiry(effect.afterMs);
+        break;
+      case "expiry.stop":
+        if (this.#expiryRuns) this.#options.perform({ type: "timer.clear", id: EXPIRY_TIMER });
+        this.#expiryRuns = false;
+        break;
+      case "session.forget":
+        this.#sessionIsReal = false;
+        this.#connection.sessionId = 0n as SessionId;
+        this.#password = NO_PASSWORD;
+        // The ensemble may have been set up anew, and would refuse a client that has seen more than it has.
+        this.stream.lastZxid = 0 as Zxid;
         break;
       case "state.announce":
         this.#announce();
@@ -413,6 +474,14 @@ export class ConnectionCore {
     if (state !== "Closed" && state !== "Expired" && state !== "AuthFailed") return;
     const watchers = this.stream.watches.drain();
     if (watchers.size > 0) this.#options.deliver(watchers, { type: "None", state, path: null });
+    if (state === "Expired" && this.renews) this.#runner.send({ type: "RENEWAL_REQUESTED" });
+  }
+
+  #startExpiry(afterMs: number): void {
+    if (this.#options.expiresLocally !== true) return;
+    const delayMs = Math.max(0, Math.ceil(this.#lastHeardMs + afterMs - this.environment.monotonicMs()));
+    this.#expiryRuns = true;
+    this.#options.perform({ type: "timer.set", id: EXPIRY_TIMER, delayMs });
   }
 
   #timer(id: string, delayMs: number | null): void {
@@ -452,12 +521,16 @@ export class ConnectionCore {
 }
 
 const BACKOFF_TIMER = "client:backoff";
+const EXPIRY_TIMER = "client:expiry";
 /** Part of the id that xstate gives to the timer of the chart's `silence` delay. */
 const SILENCE = ".silence.";
+const CONNECT_TIMEOUT = ".connectTimeout.";
 
 // The application's timers. They use the client's clock, which tests can control.
 
 const APPLICATION_TIMER = "application:";
+/** A longer timer of Node fires at once. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 export class ApplicationTimers {
   readonly #perform: (effect: ClientIoEffect) => void;
@@ -470,6 +543,12 @@ export class ApplicationTimers {
 
   /** @returns a function that cancels the timer */
   after(delayMs: number, fire: () => void): () => void {
+    if (delayMs > LONGEST_TIMER_MS) {
+      let cancel = this.after(LONGEST_TIMER_MS, () => {
+        cancel = this.after(delayMs - LONGEST_TIMER_MS, fire);
+      });
+      return () => cancel();
+    }
     const id = `${APPLICATION_TIMER}${++this.#latest}`;
     this.#running.set(id, fire);
     this.#perform({ type: "timer.set", id, delayMs });

@@ -10,15 +10,43 @@ import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { MultiResult as WireMultiResult } from "../../common/protocol/multi.ts";
 import { OpCode, opName, Xid } from "../../common/protocol/opcodes.ts";
 import { AuthPacket, SetWatches, SetWatches2 } from "../../common/protocol/records.ts";
-import { ConnectionLoss, errorFor } from "../errors.ts";
+import { EventType } from "../../common/protocol/watch-events.ts";
+import { ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
+import type { Limit } from "../limit.ts";
 import type { ClientObserver, ConnectionInfo } from "../observer.ts";
 import { failedResults, multiResults, readReply, withChroot, withoutChroot } from "../replies.ts";
-import { type WatchedEvent, type Watcher, type WatchKind, WatchRegistry, watchedEventType } from "../watches.ts";
-import { Request, RequestQueue } from "./request.ts";
+import {
+  WATCH_KINDS,
+  type WatchedEvent,
+  type Watcher,
+  type WatchKind,
+  WatchRegistry,
+  watchedEventType,
+} from "../watches.ts";
+import { AT_ONCE, type Completions } from "./completions.ts";
+import { framesByXid, Request, RequestQueue } from "./request.ts";
 
 /** Requests are collected in slabs of this size, so that those of one turn are sent with one write. */
 const SLAB_BYTES = 64 * 1024;
 const MAX_XID = 2 ** 31 - 1;
+/** A read that has lost so many connections may be the reason for that, for example by the size of its reply. */
+const MOST_ATTEMPTS = 20;
+
+/** The operations that can be sent again if their answer was lost. */
+const READS: ReadonlySet<number> = new Set([
+  OpCode.exists,
+  OpCode.getData,
+  OpCode.getChildren,
+  OpCode.getChildren2,
+  OpCode.getACL,
+  OpCode.getAllChildrenNumber,
+  OpCode.getEphemerals,
+  OpCode.multiRead,
+  OpCode.whoAmI,
+  OpCode.sync,
+  OpCode.addWatch,
+]);
+const isWrite = ({ op }: Request): boolean => !READS.has(op) && op !== OpCode.removeWatches;
 
 /** Replies that change the client's phase. */
 export type ReplyFact = "AUTH_REFUSED" | "SESSION_CLOSED" | null;
@@ -46,6 +74,9 @@ export interface RequestStreamOptions {
   readonly chroot: string;
   readonly connection: CurrentConnection;
   readonly observer: ClientObserver | undefined;
+  readonly renews?: boolean;
+  readonly holdsRequests?: boolean;
+  readonly completions?: Completions;
   /** Delivers an event to watchers, after the promises of earlier replies and before those of later ones. */
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
 }
@@ -67,21 +98,38 @@ export class RequestStream {
   /** Credentials sent to the current server and not answered yet. */
   #unanswered: Credentials[] = [];
   #frameStart = -1;
-  /** Requests up to this xid have been sent or will be sent at the end of this turn. */
-  #sentXid = 0;
+  /** Number of the next write to the socket. */
+  #batch = 0;
+  /** The requests with limits in that write. */
+  #limited: Request[] = [];
+  readonly #completions: Completions;
+  readonly #renews: boolean;
+  readonly #holdsRequests: boolean;
 
   constructor(options: RequestStreamOptions) {
     this.chroot = options.chroot;
     this.#connection = options.connection;
     this.#observer = options.observer;
     this.#deliver = options.deliver;
+    this.#completions = options.completions ?? AT_ONCE;
+    this.#renews = options.renews ?? false;
+    this.#holdsRequests = options.holdsRequests ?? false;
   }
 
-  /** Number of requests and credentials without a reply, sent or not. */
-  get pending(): number {
-    let credentials = 0;
-    for (const { request } of this.#credentials) if (request !== null) credentials++;
-    return this.#queue.length + credentials;
+  /** Whether a request or credentials wait for a reply, apart from requests whose limits tell how long they wait. */
+  get pending(): boolean {
+    const waits = ({ limited }: Request) => limited === null || !(limited.limit.retry || limited.limit.isOver);
+    return this.#queue.some(waits) || this.#credentials.some(({ request }) => request !== null);
+  }
+
+  /** The requests without a reply that will set a watch on this path. */
+  watching(path: string): Request[] {
+    const found: Request[] = [];
+    this.#queue.some((request) => {
+      if (request.watcher !== null && request.path === path) found.push(request);
+      return false;
+    });
+    return found;
   }
 
   // ---- outgoing requests
@@ -100,13 +148,38 @@ export class RequestStream {
     return writer;
   }
 
-  seal(request: Request): void {
+  seal(request: Request, limit: Limit | null = null): void {
     const start = this.#frameStart;
     assert(start >= 0, "A frame is sealed once, after it was opened.");
     this.#frameStart = -1;
     this.#writer.patchInt(start, this.#writer.offset - start - 4);
-    this.#queue.push(request);
+    if (limit !== null) {
+      request.limited = {
+        limit,
+        detach: limit.onOver(() => this.#abandon(request, limit)),
+        frame: undefined,
+        attempts: 0,
+      };
+    }
+    this.#enqueue(request);
     this.#observeRequest(request);
+  }
+
+  #enqueue(request: Request): void {
+    request.batch = this.#batch;
+    this.#queue.push(request);
+    if (request.limited !== null) this.#limited.push(request);
+  }
+
+  #wasSent(request: Request): boolean {
+    return request.batch < this.#batch;
+  }
+
+  /** Rejects a request whose limit is reached. If it was not sent, `take` leaves it out; otherwise its reply is ignored. */
+  #abandon(request: Request, limit: Limit): void {
+    const outcomeUnknown = this.#wasSent(request) && isWrite(request);
+    request.watcher = null;
+    this.#completions.reject(request, () => limit.error(pathOf(request), outcomeUnknown));
   }
 
   ping(): void {
@@ -153,14 +226,42 @@ export class RequestStream {
     return request;
   }
 
-  /** Returns everything written since the last call. */
+  /** Returns everything written since the last call, to be sent now. */
   take(): Buffer {
+    const bytes = this.#limited.length === 0 ? this.#written() : this.#withinLimits();
+    this.#batch++;
+    return bytes;
+  }
+
+  #written(): Buffer {
     if (this.#frameStart >= 0) {
       this.#writer.truncate(this.#frameStart);
       this.#frameStart = -1;
     }
-    this.#sentXid = this.lastXid;
     return this.#writer.take();
+  }
+
+  /** Asks the clock, because the timer of a limit may be late. */
+  #withinLimits(): Buffer {
+    const bytes = this.#written();
+    const frames = framesByXid(bytes);
+    const late = new Set<Request>();
+    for (const request of this.#limited.splice(0)) {
+      const limited = request.limited!;
+      limited.frame = frames.get(request.xid);
+      limited.attempts++;
+      if (limited.limit.isOver) late.add(request);
+    }
+    if (late.size === 0) return bytes;
+    this.#queue.prepend(this.#queue.takeAll().filter((request) => !late.has(request)));
+    for (const request of late) {
+      const { limit, detach } = request.limited!;
+      frames.delete(request.xid);
+      detach();
+      this.#observe(request, ErrorCode.OPERATIONTIMEOUT, -1);
+      this.#abandon(request, limit);
+    }
+    return Buffer.concat([...frames.values()]);
   }
 
   // ---- incoming replies
@@ -178,7 +279,7 @@ export class RequestStream {
     }
     // Decoded before the request leaves the queue: if decoding fails, the request is rejected together with all others,
     // in order.
-    const value = err === ErrorCode.OK ? readReply(request.op, reader, this.chroot) : undefined;
+    const value = err === ErrorCode.OK ? readReply(request, reader, this.chroot) : undefined;
     this.#queue.shift();
     if (zxid > 0) this.lastZxid = zxid;
     if (request.watcher !== null) this.#watch(request, err);
@@ -188,23 +289,21 @@ export class RequestStream {
   }
 
   #settle(request: Request, err: number, value: unknown): void {
+    const completions = this.#completions;
+    request.limited?.detach();
     if (err !== ErrorCode.OK) {
-      if (err === ErrorCode.NONODE && request.op === OpCode.exists) request.resolve(null);
-      else request.reject(errorFor(err, request.path));
+      if (err === ErrorCode.NONODE && request.op === OpCode.exists) completions.resolve(request, null);
+      else completions.reject(request, () => errorFor(err, pathOf(request)));
       return;
     }
-    if (request.op !== OpCode.multi) {
-      request.resolve(value);
-      return;
-    }
+    request.succeeded?.();
+    if (request.op !== OpCode.multi) return completions.resolve(request, value);
     const results = value as readonly WireMultiResult[];
     const codes = failedResults(results);
-    if (codes === null) {
-      request.resolve(multiResults(results, this.chroot));
-      return;
-    }
-    const culprit = codes.find((code) => code !== ErrorCode.OK && code !== ErrorCode.RUNTIMEINCONSISTENCY);
-    request.reject(errorFor(culprit ?? ErrorCode.RUNTIMEINCONSISTENCY, request.path, codes));
+    if (codes === null) return completions.resolve(request, multiResults(results, this.chroot));
+    const culprit = codes.findIndex((code) => code !== ErrorCode.OK && code !== ErrorCode.RUNTIMEINCONSISTENCY);
+    const code = codes[culprit] ?? ErrorCode.RUNTIMEINCONSISTENCY;
+    completions.reject(request, () => errorFor(code, request.paths?.[culprit] ?? null, codes));
   }
 
   /** Registers the watch when its reply arrives; the server sends no event for it earlier. */
@@ -220,8 +319,7 @@ export class RequestStream {
     if (credentials === undefined) throw new StreamError("An answer to credentials that were not sent");
     const { request } = credentials;
     credentials.request = null;
-    if (err === ErrorCode.OK) request?.resolve(undefined);
-    else request?.reject(errorFor(err, null));
+    if (request !== null) this.#settle(request, err, undefined);
     return err === ErrorCode.OK ? null : "AUTH_REFUSED";
   }
 
@@ -241,25 +339,48 @@ export class RequestStream {
     this.#observer?.notified?.(event, zxid, this.#info());
     const watchers = this.watches.triggered(type, serverPath);
     if (watchers.size > 0) this.#deliver(watchers, event);
+    const parent = this.watches.implied(type, serverPath);
+    if (parent === null) return;
+    const implied = this.watches.triggered(EventType.childrenChanged, parent);
+    this.#deliver(implied, { ...event, type: "NodeChildrenChanged", path: withoutChroot(parent, this.chroot) });
   }
 
   // ---- the end of a connection
 
-  /** Rejects all pending requests with this code, in order; none of them is sent any more. */
+  /** Rejects the pending requests with this code, in order. Those that are tried again wait for the next connection. */
   fail(code: number, cause?: Error): void {
+    const isLoss = code === ErrorCode.CONNECTIONLOSS;
+    const errorAt = (path: string | null) => (isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path));
+    const unsent = framesByXid(this.#written());
+    this.#limited = [];
     for (const request of this.#queue.takeAll()) {
+      const frame = unsent.get(request.xid) ?? request.limited?.frame;
+      if (frame !== undefined && this.#isKept(request, code)) {
+        this.#writer.raw(frame);
+        this.#enqueue(request);
+        continue;
+      }
+      const outcomeUnknown = this.#wasSent(request) && isWrite(request);
+      const path = pathOf(request);
+      request.limited?.detach();
       this.#observe(request, code, -1);
-      const isLoss = code === ErrorCode.CONNECTIONLOSS;
-      const { path, xid } = request;
-      request.reject(isLoss ? new ConnectionLoss(path, xid <= this.#sentXid, cause) : errorFor(code, path));
+      this.#completions.reject(request, () => (outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path)));
     }
     this.#unanswered = [];
     for (const credentials of this.#credentials) {
-      credentials.request?.reject(errorFor(code, null));
+      if (credentials.request !== null) this.#completions.reject(credentials.request, () => errorAt(null));
       credentials.request = null;
     }
-    this.#frameStart = -1;
-    this.#writer.reset();
+  }
+
+  /** A write is sent at most once, and only in the session in which it was called: it may rely on that session's locks. */
+  #isKept(request: Request, code: number): boolean {
+    const { limited } = request;
+    if (limited?.limit.isOver) return false;
+    const repeats = limited?.limit.retry === true && READS.has(request.op) && limited.attempts < MOST_ATTEMPTS;
+    if (code === ErrorCode.SESSIONEXPIRED) return this.#renews && repeats;
+    const waits = !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
+    return code === ErrorCode.CONNECTIONLOSS && (repeats || waits);
   }
 
   #observeRequest({ xid, op, path }: Request): void {
@@ -276,12 +397,14 @@ export class RequestStream {
   }
 }
 
+function pathOf({ path, paths }: Request): string | null {
+  return path ?? paths?.[0] ?? null;
+}
+
 // Restores the client's watches on a new connection (SetWatches; ClientCnxn.primeConnection).
 
 /** Total length of the paths per request, in characters: servers refuse frames above jute.maxbuffer (1 MiB). */
 const BATCH = 128 * 1024;
-
-const KINDS: readonly WatchKind[] = ["data", "exist", "child", "persistent", "recursive"];
 
 /**
  * Writes as many setWatches frames as needed. Each gets one reply, all with the same xid.
@@ -316,7 +439,7 @@ type Batch = Record<WatchKind, string[]>;
 function* batches(watches: WatchRegistry): Generator<Batch> {
   let batch = emptyBatch();
   let length = 0;
-  for (const kind of KINDS) {
+  for (const kind of WATCH_KINDS) {
     for (const path of watches.paths(kind)) {
       batch[kind].push(path);
       length += path.length;

@@ -1,11 +1,11 @@
 /** Pending operations: the request and its promise. */
 
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import type { ZooKeeperError } from "../errors.ts";
+import type { Limit } from "../limit.ts";
 import type { Watcher, WatchKind } from "../watches.ts";
 
 type Resolve = (value: unknown) => void;
-type Reject = (error: ZooKeeperError) => void;
+type Reject = (error: unknown) => void;
 
 function nobody(): void {}
 
@@ -18,15 +18,32 @@ function capture(resolve: Resolve, reject: Reject): void {
   latestReject = reject;
 }
 
+/** What only a request with limits needs. */
+export interface Limited {
+  readonly limit: Limit;
+  /** Stops listening to the limit. */
+  readonly detach: () => void;
+  /** Kept after it was sent, for another attempt. */
+  frame: Buffer | undefined;
+  attempts: number;
+}
+
 export class Request {
   readonly op: number;
   /** The path as passed by the application; null for operations without one. */
   readonly path: string | null;
   /** Registered when the reply arrives. For `exists`, the reply decides the kind of watch. */
-  readonly watcher: Watcher | null;
+  watcher: Watcher | null;
   readonly watchKind: WatchKind | null;
   /** 0 until the core has accepted the request. */
   xid = 0;
+  /** Number of the write to the socket that contains it, or will. */
+  batch = -1;
+  /** For a multi: the path of each op. */
+  paths: readonly string[] | null = null;
+  limited: Limited | null = null;
+  /** Called when a reply without an error arrives, before the next frame is read. */
+  succeeded: (() => void) | null = null;
   resolve: Resolve = nobody;
   reject: Reject = nobody;
 
@@ -81,6 +98,11 @@ export class RequestQueue {
     }
   }
 
+  some(test: (request: Request) => boolean): boolean {
+    for (let at = this.#head; at < this.#items.length; at++) if (test(this.#items[at] as Request)) return true;
+    return false;
+  }
+
   takeAll(): Request[] {
     const all = this.#head === 0 ? this.#items : this.#items.slice(this.#head);
     this.#items = [];
@@ -96,4 +118,15 @@ export function frame(write: (writer: JuteWriter) => void): Buffer {
   write(writer);
   writer.patchInt(0, writer.offset - 4);
   return writer.take();
+}
+
+/** The frames of requests by their xids, in order. Pings and credentials, whose xids repeat, get other keys below 0. */
+export function framesByXid(bytes: Buffer): Map<number, Buffer> {
+  const frames = new Map<number, Buffer>();
+  for (let at = 0, end = 0; at < bytes.length; at = end) {
+    const xid = bytes.readInt32BE(at + 4);
+    end = at + 4 + bytes.readInt32BE(at);
+    frames.set(xid > 0 ? xid : -1 - at, bytes.subarray(at, end));
+  }
+  return frames;
 }

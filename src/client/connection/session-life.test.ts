@@ -35,7 +35,7 @@ test("a watch loop yields every change, and an event that signals possible gaps 
   await expect(zk.removeWatches("/a")).rejects.toThrow("No such watcher");
 });
 
-test("events between two iterations are kept; the loop ends with the session or its signal", async (t) => {
+test("events between two iterations are kept; the loop ends with its signal or its client", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 1, tree: { "/a": "" } });
   const zk = ensemble.connect();
   const events = zk.watch("/a", { recursive: true });
@@ -51,8 +51,17 @@ test("events between two iterations are kept; the loop ends with the session or 
   await expect(aborted.next()).rejects.toThrow("enough");
   expect(await aborted.next()).toMatchObject({ done: true });
   await ensemble.expire(zk);
-  await zk.connected().catch(() => {});
-  await expect(events.next()).rejects.toBeInstanceOf(SessionExpired);
+  expect((await events.next()).value).toMatchObject({ type: "None" });
+  await zk.create("/a/z");
+  expect((await events.next()).value).toMatchObject({ type: "NodeCreated", path: "/a/z" });
+  await zk.close();
+  expect(await events.next()).toMatchObject({ done: true });
+
+  const mortal = ensemble.connect({ renewSession: false });
+  const ending = mortal.watch("/a");
+  await ending.next();
+  await ensemble.expire(mortal);
+  await expect(ending.next()).rejects.toBeInstanceOf(SessionExpired);
 });
 
 test("all states are yielded in order, and the loop ends after the last one", async (t) => {
@@ -79,7 +88,7 @@ test("await using closes the session", async (t) => {
 
 test("time limits and signals end a pending operation", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const zk = ensemble.connect({ timeoutMs: 30_000 });
+  const zk = ensemble.connect({ sessionTimeoutMs: 30_000 });
   await zk.create("/a");
   ensemble.isolate(zk);
   const before = ensemble.nowMs;
@@ -91,19 +100,22 @@ test("time limits and signals end a pending operation", async (t) => {
   await zk.with({ timeoutMs: 5000, retry: true }).getData("/a");
 });
 
-test("ConnectionLoss tells whether the operation was sent and why the connection was lost; reads are retried", async (t) => {
+test("ConnectionLoss tells whether a write may have taken effect and why the connection was lost; reads are retried", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 1 });
   const zk = ensemble.connect();
   await zk.create("/a");
+  ensemble.pause(1);
   const sent = zk.setData("/a", "1").catch((error) => error);
+  await ensemble.advance(0);
   ensemble.kill(1);
   const loss = await sent;
   expect(loss).toBeInstanceOf(ConnectionLoss);
+  expect(loss).toMatchObject({ outcomeUnknown: true, message: expect.stringContaining("may have taken effect") });
   expect(String(loss.cause)).toContain("connection reset");
   const unsent = await zk.setData("/a", "2").catch((error) => error);
-  expect([unsent.sent, unsent.path]).toEqual([false, "/a"]);
+  expect([unsent.outcomeUnknown, unsent.path]).toEqual([false, "/a"]);
   setTimeout(() => ensemble.restart(1), 1);
-  const { data } = await zk.with({ retry: (attempt) => 100 * attempt }).getData("/a");
+  const { data } = await zk.with({ retry: true }).getData("/a");
   expect(String(data)).not.toBe("2");
 });
 

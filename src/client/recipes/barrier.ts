@@ -2,95 +2,146 @@
  * Barriers: clients that wait for each other. Compatible with Curator's DistributedBarrier and
  * DistributedDoubleBarrier.
  */
-import { NodeExists } from "../errors.ts";
-import type { Watcher } from "../watches.ts";
-import type { ZooKeeper } from "../zookeeper.ts";
-import {
-  changed,
-  child,
-  ensurePath,
-  isThere,
-  leave,
-  patiently,
-  persistently,
-  uniqueId,
-  unlessThere,
-  type WaitOptions,
-} from "./turn-queue.ts";
+import { BadVersion, NoAuth, NodeExists, NoNode } from "../errors.ts";
+import type { Limit, WaitOptions } from "../limit.ts";
+import { under } from "../limited-operations.ts";
+import { OPEN_ACL } from "../operations.ts";
+import { childPath } from "../paths.ts";
+import { createWithParents, unless } from "../trees.ts";
+import type { Operations, ZooKeeper } from "../zookeeper.ts";
+import { uniqueId } from "./nodes.ts";
+import { type RecipeOptions, requireCount } from "./options.ts";
+import { briefly, callLimit, persistently, until, workLimit } from "./waiting.ts";
 
-/** Closes a barrier, so that clients that call `passBarrier` wait. It remains closed when this client disconnects. */
-export function closeBarrier(zk: ZooKeeper, path: string): Promise<void> {
-  return ensurePath(zk, path);
+/** Closes a barrier, so that clients that call `passBarrier` wait. It remains closed when this client ends. */
+export async function closeBarrier(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<void> {
+  const created = under(zk, callLimit(zk, options)).create(path, null, { acl: options.acl ?? OPEN_ACL, parents: true });
+  await created.catch(unless([NodeExists], null));
 }
 
-export function openBarrier(zk: ZooKeeper, path: string): Promise<void> {
-  return leave(zk, { path });
+export async function openBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
+  await under(zk, callLimit(zk, options))
+    .delete(path)
+    .catch(unless([NoNode], null));
 }
 
-/** Resolves when the barrier has been open; it may have been closed again since. */
-export function passBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
-  return patiently(zk, options, async (signal) => {
-    while ((await changed((wake) => persistently(() => zk.exists(path, wake)), isThere, signal)) !== null);
-  });
+/** Resolves when the barrier has been open at some moment since the call; it may have been closed again. */
+export async function passBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
+  const limit = callLimit(zk, { ...options, linearizable: true });
+  const look = () => persistently(zk, path, limit, (operations) => operations.exists(path));
+  const closed = await look();
+  if (closed === null) return;
+  await until(zk, path, limit, async () => (await look())?.czxid !== closed.czxid || undefined);
 }
 
 /** Membership between entering and leaving. A member whose session ends counts as having left. */
 export interface BarrierMembership {
-  /** Resolves when all members have left. */
+  /** Resolves when all members have left. After a rejection this member has left too, or will in the background. */
   leave(options?: WaitOptions): Promise<void>;
 }
 
 const READY = "ready";
+/** Curator and kazoo name members by a UUID. */
+const MEMBER = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/;
 
 /**
  * Resolves when `members` clients have entered, so that they start together; `leave` lets them finish together. Clients
- * that come later enter at once.
+ * that come later enter at once. When all have left, the barrier can be used again.
  */
 export async function enterBarrier(
   zk: ZooKeeper,
   path: string,
   members: number,
-  options: WaitOptions = {},
+  options: RecipeOptions = {},
 ): Promise<BarrierMembership> {
-  await ensurePath(zk, path);
-  const own = child(path, uniqueId(zk));
-  const ready = child(path, READY);
+  requireCount(path, "members", members);
+  const call = callLimit(zk, options);
+  const member = new Member(zk, path);
   try {
-    await patiently(zk, options, async (signal) => {
-      await persistently(() => zk.create(own, null, { ephemeral: true })).catch(unlessExists);
-      for (;;) {
-        const inside = others(await persistently(() => zk.getChildren(path)));
-        if (inside.length >= members) return persistently(() => zk.create(ready)).catch(unlessExists);
-        // The last client to enter creates `ready`, which notifies all others through their watches.
-        const begun = await changed(
-          (wake) => persistently(() => zk.exists(ready, wake)),
-          (stat) => stat === null,
-          signal,
-        );
-        if (begun !== null) return;
-      }
-    });
+    await until(zk, path, call, () => persistently(zk, path, call, (zk) => member.enters(zk, members, options)));
   } catch (error) {
-    await leave(zk, { path: own });
+    await briefly(zk, member.remove(), call).catch(() => {});
     throw error;
   }
-  return { leave: (waiting = {}) => leaveBarrier(zk, path, own, waiting) };
+  return { leave: async (waiting = {}) => member.leave(callLimit(zk, waiting)) };
 }
 
-async function leaveBarrier(zk: ZooKeeper, path: string, own: string, options: WaitOptions): Promise<void> {
-  await leave(zk, { path: own });
-  await patiently(zk, options, async (signal) => {
-    const look = (wake: Watcher) => persistently(() => zk.getChildren(path, wake)).catch(unlessThere);
-    const somebody = (children: readonly string[] | null): boolean => others(children ?? []).length > 0;
-    while (somebody(await changed(look, somebody, signal)));
-  });
-  await leave(zk, { path: child(path, READY) });
-}
+class Member {
+  readonly #zk: ZooKeeper;
+  readonly #path: string;
+  readonly #own: string;
+  readonly #ready: string;
+  #mayExist = false;
+  /** Zxid of the node `ready` that has let this member in. */
+  #round = 0;
 
-function others(children: readonly string[]): readonly string[] {
-  return children.filter((name) => name !== READY);
-}
+  constructor(zk: ZooKeeper, path: string) {
+    this.#zk = zk;
+    this.#path = path;
+    this.#own = childPath(path, uniqueId(zk));
+    this.#ready = childPath(path, READY);
+  }
 
-function unlessExists(error: unknown): void {
-  if (!(error instanceof NodeExists)) throw error;
+  async enters(zk: Operations, members: number, { acl = OPEN_ACL }: RecipeOptions): Promise<true | undefined> {
+    for (;;) {
+      const [own, { ready, inside }] = await Promise.all([zk.exists(this.#own), this.#look(zk)]);
+      if (own === null) {
+        // The members of an earlier round have all crashed, or given up.
+        if (ready !== null && inside.length === 0) await this.#endRound(zk, ready.czxid);
+        this.#mayExist = true;
+        const node = { path: this.#own, data: null, options: { acl, ephemeral: true } };
+        await createWithParents(zk, [node], { acl }).catch(unless([NodeExists], null));
+      } else if (own.ephemeralOwner !== this.#zk.sessionId) await zk.delete(this.#own).catch(unless([NoNode], null));
+      else if (ready !== null) {
+        this.#round = ready.czxid;
+        return true;
+      } else if (inside.length < members) return undefined;
+      else await zk.create(this.#ready, null, { acl }).catch(unless([NodeExists, NoNode], null));
+    }
+  }
+
+  async leave(call: Limit): Promise<void> {
+    const [zk, path] = [this.#zk, this.#path];
+    await call.race(this.remove(), path);
+    const haveLeft = async (operations: Operations) => {
+      const { ready, inside } = await this.#look(operations);
+      // Whoever finds the barrier empty removes `ready`; the members after that belong to the next round.
+      if (ready?.czxid !== this.#round) return true;
+      if (inside.length === 0) await this.#endRound(operations, this.#round);
+      // The change that this has caused leads to another look.
+      return undefined;
+    };
+    await until(zk, path, call, () => persistently(zk, path, call, haveLeft));
+  }
+
+  async remove(): Promise<void> {
+    if (!this.#mayExist) return;
+    const remove = (zk: Operations) => zk.delete(this.#own).catch(unless([NoNode], null));
+    await persistently(this.#zk, this.#path, workLimit(this.#zk), remove);
+  }
+
+  async #look(zk: Operations) {
+    const [names, ready] = await Promise.all([
+      zk.getChildren(this.#path).catch(unless([NoNode], [])),
+      zk.exists(this.#ready),
+    ]);
+    return { ready, inside: names.filter((name) => MEMBER.test(name)) };
+  }
+
+  /**
+   * Deletes the `ready` of this round and no later one, however late the request arrives: the deletion also changes the
+   * parent's version, and requires the version that was read while that `ready` existed. That takes WRITE on
+   * the parent; a client without it deletes as Curator does.
+   */
+  async #endRound(zk: Operations, round: number): Promise<void> {
+    const parent = await zk.getData(this.#path).catch(unless([NoNode], null));
+    const { ready, inside } = await this.#look(zk);
+    if (parent === null || ready?.czxid !== round || inside.length > 0) return;
+    const ending = zk.transaction().setData(this.#path, parent.data, parent.stat.version).delete(this.#ready);
+    const unguarded = (error: unknown) => (error instanceof NoAuth ? zk.delete(this.#ready) : Promise.reject(error));
+    await ending
+      .commit()
+      .catch(unguarded)
+      .catch(unless([NoNode, BadVersion], null));
+  }
 }

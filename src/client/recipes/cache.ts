@@ -1,11 +1,23 @@
 /**
- * Nodes cached in memory and kept up to date, like Curator's NodeCache and TreeCache. Requires servers of ZooKeeper 3.6
- * or later.
+ * Nodes cached in memory and kept up to date across connections and sessions, like Curator's CuratorCache. Requires
+ * servers of ZooKeeper 3.6 or later.
  */
-import { AsyncQueue } from "../async-queue.ts";
+import { AsyncQueue, type Loop } from "../async-queue.ts";
+import { ClientClosed, InvalidValue, NoAuth, NoNode } from "../errors.ts";
+import { awaitedBy } from "../events.ts";
+import type { Limit, WaitOptions } from "../limit.ts";
+import { childPath, parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
-import type { ZooKeeper } from "../zookeeper.ts";
-import { child, persistently, unlessThere } from "./turn-queue.ts";
+import { unless } from "../trees.ts";
+import { decode, type Format, type FormatOption, type NodeValue, type ValueOf } from "../values.ts";
+import type { Operations, ZooKeeper } from "../zookeeper.ts";
+import type { FollowOptions } from "./options.ts";
+import { Changes, callLimit, follow, persistently, workLimit } from "./waiting.ts";
+
+export interface FollowNodeOptions<F extends Format> extends FollowOptions, FormatOption<F> {
+  /** Gets the error for data that does not fit the format, and the loop skips that data. Default: the loop throws. */
+  readonly onInvalid?: (error: InvalidValue) => void;
+}
 
 /**
  * The states of one node: the current one, then the new one each time its data has changed; null while it does not
@@ -13,22 +25,31 @@ import { child, persistently, unlessThere } from "./turn-queue.ts";
  * may be outdated.
  *
  * ```ts
- * for await (const node of followNode(zk, "/config")) apply(node?.data);
+ * for await (const node of followNode(zk, "/config", { as: "json" })) apply(node?.value);
  * ```
  */
-export async function* followNode(
+export function followNode<const F extends Format = "text">(
   zk: ZooKeeper,
   path: string,
-  options: { readonly signal?: AbortSignal } = {},
-): AsyncGenerator<DataResult | null, void, void> {
-  let seen: number | null | undefined;
-  for await (const _ of zk.watch(path, options)) {
-    const node = await persistently(() => zk.getData(path)).catch(unlessThere);
-    const now = node === null ? null : node.stat.mzxid;
-    if (now === seen) continue;
-    seen = now;
-    yield node;
-  }
+  { signal, as, onInvalid }: FollowNodeOptions<F> = {},
+): Loop<(DataResult & NodeValue<ValueOf<F>>) | null> {
+  let seen: DataResult | null | undefined;
+  return follow(zk, path, { signal }, async (operations, _, limit) => {
+    const node = await operations.getData(path).catch(unless([NoNode], null));
+    if (seen !== undefined && isSame(seen, node)) return undefined;
+    seen = node;
+    try {
+      return node && { ...node, value: await limit.race(decode(path, node.data, as), path) };
+    } catch (error) {
+      if (onInvalid === undefined || !(error instanceof InvalidValue)) throw error;
+      return void onInvalid(error);
+    }
+  });
+}
+
+/** An ensemble that was set up anew uses the same zxids again. */
+function isSame(a: DataResult | null, b: DataResult | null): boolean {
+  return a?.stat.mzxid === b?.stat.mzxid && a?.stat.mtime === b?.stat.mtime;
 }
 
 export interface TreeChange {
@@ -39,30 +60,39 @@ export interface TreeChange {
 }
 
 /**
- * A cache of a node and everything below it. Each node shows a state that existed at some moment, and is updated within
- * a round trip. While the client is disconnected, the cache is not updated; afterwards it catches up and reports the
- * changes.
+ * A cache of a node and everything below it that the client may read. Each node shows a state that existed at some
+ * moment, and is updated within a round trip. While the client is disconnected, the cache is not updated; afterwards it
+ * reads the whole tree again and reports the changes.
  */
 export class TreeCache implements AsyncDisposable {
-  /** Aborted when the session ends and the cache is no longer updated. */
+  /** Aborted when the cache is no longer updated: it was closed, the client has ended, or the root cannot be read. */
   readonly lost: AbortSignal;
   readonly #zk: ZooKeeper;
   readonly #root: string;
+  readonly #limit: Limit;
   readonly #nodes = new Map<string, DataResult>();
   readonly #listeners = new Set<AsyncQueue<TreeChange>>();
-  readonly #stop = new AbortController();
   readonly #lost = new AbortController();
+  #failure: unknown;
 
-  /** Resolves when the whole tree has been loaded. */
-  static async of(zk: ZooKeeper, path: string): Promise<TreeCache> {
+  /** Resolves when the whole tree has been loaded. The options limit only this wait. */
+  static async of(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<TreeCache> {
+    const call = callLimit(zk, options);
+    call.check(path);
     const cache = new TreeCache(zk, path);
-    await new Promise<void>((resolve, reject) => void cache.#follow(resolve).catch(reject));
-    return cache;
+    try {
+      await call.race(new Promise<void>((resolve, reject) => void cache.#follow(resolve).catch(reject)), path);
+      return cache;
+    } catch (error) {
+      cache.close();
+      throw error;
+    }
   }
 
   private constructor(zk: ZooKeeper, path: string) {
     this.#zk = zk;
     this.#root = path;
+    this.#limit = workLimit(zk);
     this.lost = this.#lost.signal;
   }
 
@@ -79,72 +109,86 @@ export class TreeCache implements AsyncDisposable {
     return this.#nodes.entries();
   }
 
-  /** All changes from now on. Ends when the cache is closed; throws the error that ended the session. */
-  changes(): AsyncIterableIterator<TreeChange> & AsyncDisposable {
-    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(() => void this.#listeners.delete(inbox));
-    this.#listeners.add(inbox);
+  /** All changes from now on. Ends when the cache or the client is closed; throws any other reason of `lost`. */
+  changes(): Loop<TreeChange> {
+    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(() => void this.#listeners.delete(inbox), awaitedBy(this.#zk));
+    if (this.lost.aborted) inbox.end(this.#failure);
+    else this.#listeners.add(inbox);
     return inbox;
   }
 
   close(): void {
-    this.#stop.abort();
+    this.#end(undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
+  #end(error: unknown): void {
+    if (this.lost.aborted) return;
+    this.#failure = error instanceof ClientClosed ? undefined : error;
+    this.#limit.cancel();
+    for (const listener of this.#listeners) listener.end(this.#failure);
+    this.#listeners.clear();
+    this.#lost.abort(error);
+  }
+
   async #follow(complete: () => void): Promise<void> {
+    const changes = new Changes(this.#zk, this.#root, this.#limit, true);
     try {
-      for await (const event of this.#zk.watch(this.#root, { recursive: true, signal: this.#stop.signal })) {
-        if (event.path === null) await this.#readAll();
-        else await this.#read(event.path);
+      for (;;) {
+        const changed = await changes.next();
+        const read = (zk: Operations) => (changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]));
+        this.#apply(await persistently(this.#zk, this.#root, this.#limit, read));
         complete();
       }
     } catch (error) {
-      const ended = this.#stop.signal.aborted ? undefined : error;
-      for (const listener of this.#listeners) listener.end(ended);
-      this.#lost.abort(ended);
-      // Until the tree is complete, `of` reports errors to its caller; afterwards `lost` and `changes` do.
+      this.#end(error);
       throw error;
+    } finally {
+      changes.close();
     }
   }
 
-  async #read(path: string): Promise<void> {
-    const node = await persistently(() => this.#zk.getData(path)).catch(unlessThere);
-    if (node === null) this.#remove(path);
-    else this.#set(path, node);
+  #unlessHidden(path: string): (error: unknown) => null {
+    return unless(path === this.#root ? [NoNode] : [NoNode, NoAuth], null);
   }
 
-  /** Called after events may have been missed: reads all nodes and removes those that no longer exist. */
-  async #readAll(): Promise<void> {
-    const found = new Set<string>();
+  async #readSome(zk: Operations, paths: readonly string[]): Promise<Map<string, DataResult | null>> {
+    const nodes = await Promise.all(paths.map((path) => zk.getData(path).catch(this.#unlessHidden(path))));
+    return new Map(paths.map((path, index) => [path, nodes[index] ?? null]));
+  }
+
+  async #readAll(zk: Operations): Promise<Map<string, DataResult | null>> {
+    const found = new Map<string, DataResult | null>([...this.#nodes.keys()].map((path) => [path, null]));
     const visit = async (path: string): Promise<void> => {
-      const [node, children] = await Promise.all([
-        persistently(() => this.#zk.getData(path)).catch(unlessThere),
-        persistently(() => this.#zk.getChildren(path)).catch(unlessThere),
+      const [node, names] = await Promise.all([
+        zk.getData(path).catch(this.#unlessHidden(path)),
+        zk.getChildren(path).catch(this.#unlessHidden(path)),
       ]);
-      if (node === null) return;
-      found.add(path);
-      this.#set(path, node);
-      await Promise.all((children ?? []).map((name) => visit(child(path, name))));
+      found.set(path, node);
+      await Promise.all((names ?? []).map((name) => visit(childPath(path, name))));
     };
     await visit(this.#root);
-    for (const path of [...this.#nodes.keys()]) if (!found.has(path)) this.#remove(path);
+    return found;
   }
 
-  #set(path: string, node: DataResult): void {
-    const before = this.#nodes.get(path);
-    if (before !== undefined && before.stat.mzxid >= node.stat.mzxid) return;
-    this.#nodes.set(path, node);
-    this.#tell({ type: before === undefined ? "added" : "changed", path, node });
-  }
-
-  #remove(path: string): void {
-    const node = this.#nodes.get(path);
-    if (node === undefined) return;
-    this.#nodes.delete(path);
-    this.#tell({ type: "removed", path, node });
+  /** Children are removed before their parents, and added after them. */
+  #apply(read: ReadonlyMap<string, DataResult | null>): void {
+    const paths = [...read.keys()].sort();
+    for (const path of [...paths].reverse()) {
+      const node = this.#nodes.get(path);
+      if (node === undefined || read.get(path) !== null) continue;
+      this.#nodes.delete(path);
+      this.#tell({ type: "removed", path, node });
+    }
+    for (const path of paths) {
+      const [before, node] = [this.#nodes.get(path) ?? null, read.get(path) ?? null];
+      if (node === null || isSame(before, node) || (path !== this.#root && !this.#nodes.has(parentOf(path)))) continue;
+      this.#nodes.set(path, node);
+      this.#tell({ type: before === null ? "added" : "changed", path, node });
+    }
   }
 
   #tell(change: TreeChange): void {

@@ -2,78 +2,76 @@
  * Counters shared by many clients. Compatible with Curator's DistributedAtomicLong, DistributedAtomicInteger and
  * SharedCount.
  */
-import { BadVersion, NodeExists } from "../errors.ts";
+import type { Acl } from "../../../spec/vocabulary.ts";
+import { NoNode } from "../errors.ts";
+import type { WaitOptions } from "../limit.ts";
+import { under } from "../limited-operations.ts";
+import { OPEN_ACL } from "../operations.ts";
+import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { ensurePath, persistently, unlessThere } from "./turn-queue.ts";
+import type { ReadOptions } from "./options.ts";
+import { callLimit } from "./waiting.ts";
 
 export interface CounterOptions {
   /** Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and SharedCount. */
   readonly bytes?: 4 | 8;
+  /** For the node and its ancestors, if they are created. */
+  readonly acl?: readonly Acl[];
 }
 
-/**
- * Every change is applied exactly once, unless it rejects with a ConnectionLoss whose `sent` is true: then it may have
- * been applied or not.
- */
+/** Every change is applied exactly once, or not at all if it rejects; after an error with `outcomeUnknown`, either. */
 export class Counter {
   readonly #zk: ZooKeeper;
   readonly #path: string;
   readonly #bytes: 4 | 8;
+  readonly #acl: readonly Acl[];
 
-  constructor(zk: ZooKeeper, path: string, { bytes = 8 }: CounterOptions = {}) {
+  constructor(zk: ZooKeeper, path: string, { bytes = 8, acl = OPEN_ACL }: CounterOptions = {}) {
     this.#zk = zk;
     this.#path = path;
     this.#bytes = bytes;
+    this.#acl = acl;
   }
 
   /** 0 before the first change. */
-  async get(): Promise<number> {
-    return (await this.#read()).value;
+  async get(options: ReadOptions = {}): Promise<number> {
+    const node = await under(this.#zk, callLimit(this.#zk, options))
+      .getData(this.#path)
+      .catch(unless([NoNode], null));
+    return this.#decode(node?.data);
   }
 
   /** @returns the new value */
-  async add(amount: number): Promise<number> {
-    return this.update((value) => value + amount);
+  add(amount: number, options: WaitOptions = {}): Promise<number> {
+    return this.update((value) => value + amount, options);
   }
 
   /**
-   * @param change may be called several times if other clients change the counter at the same time. @returns the new
-   * value
+   * @param change may be called several times if other clients change the counter at the same time
+   * @returns the new value
    */
-  async update(change: (value: number) => number): Promise<number> {
-    for (;;) {
-      const { value, version } = await this.#read();
-      const next = change(value);
-      if (await this.#write(next, version)) return next;
-    }
+  async update(change: (value: number) => number, options: WaitOptions = {}): Promise<number> {
+    const next = (data: Buffer | undefined) => this.#encode(change(this.#decode(data)));
+    const operations = under(this.#zk, callLimit(this.#zk, options));
+    return this.#decode(await operations.update(this.#path, next, { as: "bytes", acl: this.#acl }));
   }
 
-  async #read(): Promise<{ readonly value: number; readonly version: number | null }> {
-    const node = await persistently(() => this.#zk.getData(this.#path)).catch(unlessThere);
-    if (node === null) return { value: 0, version: null };
-    const { data, stat } = node;
-    if (data === null || data.length !== this.#bytes) {
-      throw new RangeError(`${this.#path} holds ${data?.length ?? 0} bytes, not a counter of ${this.#bytes}.`);
-    }
-    return { value: this.#bytes === 4 ? data.readInt32BE(0) : Number(data.readBigInt64BE(0)), version: stat.version };
+  #decode(data: Buffer | null | undefined): number {
+    if (!data?.length) return 0;
+    if (data.length !== this.#bytes)
+      throw new RangeError(`${this.#path} holds ${data.length} bytes, not a counter of ${this.#bytes}.`);
+    return this.#exact(this.#bytes === 4 ? data.readInt32BE(0) : Number(data.readBigInt64BE(0)));
   }
 
-  /** @returns false if another client changed the counter first */
-  async #write(value: number, version: number | null): Promise<boolean> {
+  #encode(value: number): Buffer {
     const data = Buffer.alloc(this.#bytes);
-    if (this.#bytes === 4) data.writeInt32BE(value);
-    else data.writeBigInt64BE(BigInt(value));
-    try {
-      if (version !== null) await this.#zk.setData(this.#path, data, version);
-      else {
-        const slash = this.#path.lastIndexOf("/");
-        if (slash > 0) await ensurePath(this.#zk, this.#path.slice(0, slash));
-        await this.#zk.create(this.#path, data);
-      }
-      return true;
-    } catch (error) {
-      if (error instanceof BadVersion || error instanceof NodeExists) return false;
-      throw error;
-    }
+    if (this.#bytes === 4) data.writeInt32BE(this.#exact(value));
+    else data.writeBigInt64BE(BigInt(this.#exact(value)));
+    return data;
+  }
+
+  #exact(value: number): number {
+    if (Number.isSafeInteger(value)) return value;
+    throw new RangeError(`The counter ${this.#path} takes whole numbers below 2^53, not ${value}.`);
   }
 }

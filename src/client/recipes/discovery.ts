@@ -1,7 +1,11 @@
 /** Service discovery, compatible with Curator's x-discovery for Java: the same nodes and JSON. */
+import type { Loop } from "../async-queue.ts";
+import { childPath } from "../paths.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { followGroup, groupMembers, type KeptNode, keepNode } from "./group.ts";
-import { child, uniqueId } from "./turn-queue.ts";
+import { followMembers, groupMembers, joinGroup, type Members } from "./group.ts";
+import type { KeptNode } from "./kept-node.ts";
+import { uniqueId } from "./nodes.ts";
+import type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
 
 /** One running instance of a service. */
 export interface ServiceInstance {
@@ -22,15 +26,15 @@ export interface ServiceInstance {
 export type ServiceDescription = Pick<ServiceInstance, "name" | "address"> & Partial<ServiceInstance>;
 
 /**
- * Registers an instance until the session ends.
+ * Registers an instance, in this and every later session. See `keepNode`.
  * @param basePath the same as in Curator's ServiceDiscoveryBuilder
  */
 export async function registerService(
   zk: ZooKeeper,
   basePath: string,
   service: ServiceDescription,
+  options: RecipeOptions = {},
 ): Promise<KeptNode & { readonly instance: ServiceInstance }> {
-  await zk.connected();
   const instance: ServiceInstance = {
     id: uniqueId(zk),
     port: null,
@@ -41,30 +45,38 @@ export async function registerService(
     uriSpec: null,
     ...service,
   };
-  const path = child(child(basePath, instance.name), instance.id);
-  return Object.assign(await keepNode(zk, path, JSON.stringify(instance)), { instance });
+  const group = childPath(basePath, instance.name);
+  return Object.assign(await joinGroup(zk, group, instance.id, JSON.stringify(instance), options), { instance });
 }
 
-/** The instances of a service. An instance that has crashed may be listed until its session has expired. */
-export async function findServices(zk: ZooKeeper, basePath: string, name: string): Promise<readonly ServiceInstance[]> {
-  return instancesOf(await groupMembers(zk, child(basePath, name)));
-}
-
-/** The instances of a service, now and after each change. */
-export async function* followServices(
+/** The instances of a service. An instance that has crashed is listed until its session has expired. */
+export async function findServices(
   zk: ZooKeeper,
   basePath: string,
   name: string,
-  options: { readonly signal?: AbortSignal } = {},
-): AsyncGenerator<readonly ServiceInstance[], void, void> {
-  for await (const members of followGroup(zk, child(basePath, name), options)) yield instancesOf(members);
+  options: ReadOptions = {},
+): Promise<readonly ServiceInstance[]> {
+  return instancesOf(await groupMembers(zk, childPath(basePath, name), options));
 }
 
-function instancesOf(members: ReadonlyMap<string, Buffer | null>): ServiceInstance[] {
-  const instances: ServiceInstance[] = [];
-  for (const data of members.values()) {
-    // A node without data is just being created, or is not an instance.
-    if (data !== null && data.length > 0) instances.push(JSON.parse(data.toString()) as ServiceInstance);
-  }
-  return instances;
+/** The instances of a service, now and after each change. */
+export function followServices(
+  zk: ZooKeeper,
+  basePath: string,
+  name: string,
+  options: FollowOptions = {},
+): Loop<readonly ServiceInstance[]> {
+  return followMembers(zk, childPath(basePath, name), options, instancesOf);
+}
+
+/** Leaves out the nodes that are not instances, so that one of them does not hide all others. */
+function instancesOf(members: Members): ServiceInstance[] {
+  return [...members.values()].flatMap((data) => {
+    try {
+      const instance = JSON.parse(String(data)) as ServiceInstance;
+      return typeof instance.id === "string" && typeof instance.name === "string" ? [instance] : [];
+    } catch {
+      return [];
+    }
+  });
 }

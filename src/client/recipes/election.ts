@@ -1,43 +1,35 @@
-/**
- * Leader election among clients: the candidate that has waited longest leads. Compatible with Curator's LeaderLatch or,
- * with `selector`, its LeaderSelector.
- */
-import type { Zxid } from "../../../spec/vocabulary.ts";
+/** Leader election among clients: the candidate that has waited longest leads. */
+import type { Loop } from "../async-queue.ts";
+import { BadArguments, NoNode } from "../errors.ts";
 import type { Data } from "../operations.ts";
-import type { ZooKeeper } from "../zookeeper.ts";
-import {
-  child,
-  inOrder,
-  join,
-  leave,
-  patiently,
-  persistently,
-  sessionSignal,
-  turn,
-  unlessThere,
-  type WaitOptions,
-} from "./turn-queue.ts";
+import { childPath } from "../paths.ts";
+import { unless } from "../trees.ts";
+import type { Operations, ZooKeeper } from "../zookeeper.ts";
+import { contend, type Lease } from "./contender.ts";
+import { inOrder } from "./nodes.ts";
+import { type FollowOptions, limitedData, type ReadOptions, type RecipeOptions } from "./options.ts";
+import { isContender } from "./turn.ts";
+import { callLimit, follow, persistently } from "./waiting.ts";
 
-/**
- * Lasts until `resign` or until the session ends. As with a lock, only `fence` protects other systems from a former
- * leader (lock.ts).
- */
-export interface Leadership extends AsyncDisposable {
-  /** Increases with each leader. */
-  readonly fence: Zxid;
-  /** Aborted when the session, and with it the leadership, has ended. */
-  readonly lost: AbortSignal;
+export interface Leadership extends Lease {
+  /** The same as `release`. */
   resign(): Promise<void>;
 }
 
-export interface CandidateOptions extends WaitOptions {
-  /** Whether to be compatible with Curator's LeaderSelector instead of its LeaderLatch. */
-  readonly selector?: boolean;
+const NAMES = { LeaderLatch: "latch-", LeaderSelector: "lock-", kazoo: "__lock__" } as const;
+
+export interface CandidateOptions extends RecipeOptions {
+  /**
+   * The other library that takes part: Curator's LeaderLatch (default) or LeaderSelector, or kazoo's Election. Each of
+   * the three overlooks the candidates of the others, and would lead beside them.
+   */
+  readonly peers?: keyof typeof NAMES;
 }
 
 /**
- * Resolves when this client leads.
- * @param path parent of the candidates' nodes; created if it does not exist
+ * Resolves when this client leads. It remains a candidate across lost connections and expired sessions. After the
+ * leadership is lost, call it again.
+ * @param path parent of the candidates' nodes; created as a container if it is missing
  * @param identity returned by `currentLeader` to other clients, for example an address
  */
 export async function lead(
@@ -46,27 +38,39 @@ export async function lead(
   identity: Data,
   options: CandidateOptions = {},
 ): Promise<Leadership> {
-  return patiently(zk, options, async (signal) => {
-    const place = await join(zk, path, options.selector === true ? "lock-" : "latch-", identity);
-    try {
-      await turn(zk, path, place, () => true, signal);
-    } catch (error) {
-      await leave(zk, place);
-      throw error;
-    }
-    const resign = (): Promise<void> => leave(zk, place);
-    return { fence: place.fence, lost: sessionSignal(zk), resign, [Symbol.asyncDispose]: resign };
+  const { peers = "LeaderLatch", acl } = options;
+  if (!Object.hasOwn(NAMES, peers) || "selector" in options)
+    throw new BadArguments(path, `The option peers is one of ${Object.keys(NAMES).join(", ")}`);
+  const contest = { path, names: [NAMES[peers]], data: limitedData(path, identity), acl } as const;
+  const lease = await contend(zk, contest, callLimit(zk, options));
+  return Object.assign(lease, { resign: lease.release });
+}
+
+/**
+ * The identity of the first candidate, or null if there is none. One that is cut off is named until its session has
+ * expired, although it has stepped down before.
+ */
+export async function currentLeader(zk: ZooKeeper, path: string, options: ReadOptions = {}): Promise<Buffer | null> {
+  const first = await persistently(zk, path, callLimit(zk, options), (operations) => firstCandidate(operations, path));
+  return first?.identity ?? null;
+}
+
+/** What `currentLeader` returns, now and after each change of the leader. */
+export function followLeader(zk: ZooKeeper, path: string, { signal }: FollowOptions = {}): Loop<Buffer | null> {
+  let seen: string | null | undefined;
+  return follow(zk, path, { signal }, async (operations) => {
+    const first = await firstCandidate(operations, path);
+    if ((first?.name ?? null) === seen) return undefined;
+    seen = first?.name ?? null;
+    return first?.identity ?? null;
   });
 }
 
-/** The leader's identity, or null if there is none. It may already be outdated when the answer arrives. */
-export async function currentLeader(zk: ZooKeeper, path: string): Promise<Buffer | null> {
-  for (;;) {
-    const children = await persistently(() => zk.getChildren(path)).catch(unlessThere);
-    const first = inOrder(children ?? [])[0];
-    if (first === undefined) return null;
-    const node = await persistently(() => zk.getData(child(path, first))).catch(unlessThere);
-    // The node was deleted between the two reads; try again.
-    if (node !== null) return node.data;
+async function firstCandidate(zk: Operations, path: string): Promise<{ name: string; identity: Buffer } | null> {
+  for (const name of inOrder(await zk.getChildren(path).catch(unless([NoNode], [])))) {
+    const node = await zk.getData(childPath(path, name)).catch(unless([NoNode], null));
+    if (node === null) return firstCandidate(zk, path);
+    if (isContender(name, node.stat)) return { name, identity: node.data ?? Buffer.alloc(0) };
   }
+  return null;
 }

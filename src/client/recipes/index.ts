@@ -1,6 +1,8 @@
 /** `zoetrope/recipes`: coordination among clients, compatible with Apache Curator's recipes. */
+export type { WaitOptions } from "../limit.ts";
 export { type BarrierMembership, closeBarrier, enterBarrier, openBarrier, passBarrier } from "./barrier.ts";
-export { followNode, TreeCache, type TreeChange } from "./cache.ts";
+export { type FollowNodeOptions, followNode, TreeCache, type TreeChange } from "./cache.ts";
+export type { Lease } from "./contender.ts";
 export { Counter, type CounterOptions } from "./counter.ts";
 export {
   findServices,
@@ -9,10 +11,20 @@ export {
   type ServiceDescription,
   type ServiceInstance,
 } from "./discovery.ts";
-export { type CandidateOptions, currentLeader, type Leadership, lead } from "./election.ts";
-export { followGroup, groupMembers, joinGroup, type KeptNode, keepNode } from "./group.ts";
-export { acquireLock, acquireLocks, acquireReadLock, acquireWriteLock, type Lease } from "./lock.ts";
+export { type CandidateOptions, currentLeader, followLeader, type Leadership, lead } from "./election.ts";
+export { followGroup, groupMembers, joinGroup, type Members } from "./group.ts";
+export { type KeptNode, keepNode } from "./kept-node.ts";
+export {
+  acquireLock,
+  acquireLocks,
+  acquireReadLock,
+  acquireWriteLock,
+  type Leases,
+  tryLock,
+  withLock,
+} from "./lock.ts";
+export { ensurePath } from "./nodes.ts";
+export type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
 export { dequeue, enqueue } from "./queue.ts";
 export { acquirePermit } from "./semaphore.ts";
 export { inSessions } from "./sessions.ts";
-export { ensurePath, type WaitOptions } from "./turn-queue.ts";

@@ -1,84 +1,126 @@
 /**
- * Fair distributed locks: waiting clients get them in the order of their requests. Compatible with Curator's
- * InterProcessMutex, InterProcessReadWriteLock and InterProcessMultiLock, and with kazoo's Lock.
+ * Fair distributed locks: waiting clients get them in the order of their requests. They exclude, and are excluded by,
+ * Curator's InterProcessMutex and InterProcessReadWriteLock and kazoo's Lock, ReadLock and WriteLock. Each of those
+ * libraries orders only names of its own, so a contender has two nodes, one named for each.
  */
-import type { Zxid } from "../../../spec/vocabulary.ts";
+import { LeaseLost } from "../errors.ts";
+import { Limit } from "../limit.ts";
+import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { join, leave, patiently, sessionSignal, turn, type WaitOptions } from "./turn-queue.ts";
+import { type Contest, contend, type Lease, Taken } from "./contender.ts";
+import type { RecipeOptions } from "./options.ts";
+import { briefly, callLimit } from "./waiting.ts";
+
+type Kind = Pick<Contest, "names" | "blocks" | "triesOnce">;
+
+const MUTEX: Kind = { names: ["lock-", "__lock__"] };
+const WRITE: Kind = { names: ["__WRIT__", "__lock__"] };
+const READ: Kind = { names: ["__READ__", "__rlock__"], blocks: (name) => !/(__READ__|__rlock__)\d{10}$/.test(name) };
+
+async function acquire(zk: ZooKeeper, path: string, kind: Kind, options: RecipeOptions): Promise<Lease> {
+  return contend(zk, { ...kind, path, acl: options.acl }, callLimit(zk, options));
+}
 
 /**
- * Held until `release` or until the session ends. While the client is disconnected, it cannot know whether it still
- * holds the lock. A store that must never be written by two holders has to compare `fence`.
+ * Waits for the lock, across lost connections and expired sessions. It is not reentrant.
+ *
+ * ```ts
+ * await using lease = await acquireLock(zk, "/locks/backup");
+ * ```
+ * @param path parent of the contenders' nodes. If it is missing, it is created as a container, which servers delete
+ * when it is empty.
  */
-export interface Lease extends AsyncDisposable {
-  /** Increases with each holder. */
-  readonly fence: Zxid;
-  /** Aborted when the session, and with it the lock, has ended. */
+export function acquireLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+  return acquire(zk, path, MUTEX, options);
+}
+
+/** Does not wait for other clients, only for a connection. @returns null if another holds the lock or waits for it */
+export function tryLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease | null> {
+  return acquire(zk, path, { ...MUTEX, triesOnce: true }, options).catch(unless([Taken], null));
+}
+
+/**
+ * Holds the lock while `work` runs, which should stop when `lease.lost` is aborted.
+ * @param options `signal` and `timeoutMs` limit only the wait for the lock
+ * @throws LeaseLost if the lock was lost before `work` ended, whatever its result
+ */
+export async function withLock<T>(
+  zk: ZooKeeper,
+  path: string,
+  work: (lease: Lease) => T | Promise<T>,
+  options: RecipeOptions = {},
+): Promise<T> {
+  const lease = await acquireLock(zk, path, options);
+  try {
+    const result = await work(lease);
+    lease.lost.throwIfAborted();
+    return result;
+  } catch (error) {
+    const { aborted, reason } = lease.lost;
+    if (aborted && error !== reason) reason.cause ??= error;
+    throw aborted ? reason : error;
+  } finally {
+    await lease.release();
+  }
+}
+
+/** Shared with other readers: waits only for earlier writers. */
+export function acquireReadLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+  return acquire(zk, path, READ, options);
+}
+
+/** Excludes readers and other writers of the same path. */
+export function acquireWriteLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+  return acquire(zk, path, WRITE, options);
+}
+
+export interface Leases extends AsyncDisposable {
+  /** By path. */
+  readonly leases: ReadonlyMap<string, Lease>;
+  /** Aborted when one of them is lost. The others are held until `release`. */
   readonly lost: AbortSignal;
   release(): Promise<void>;
 }
 
 /**
- * ```ts
- * await using lease = await acquireLock(zk, "/locks/backup");
- * ```
- * @param path parent of the waiting clients' nodes; created if it does not exist
- */
-export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Lease> {
-  return takeTurn(zk, path, "lock-", () => true, options);
-}
-
-/** Shared with other readers: waits only for earlier writers. */
-export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Lease> {
-  return takeTurn(zk, path, "__READ__", (name) => !/__READ__|__rlock__/.test(name), options);
-}
-
-/** Excludes readers and other writers of the same path. */
-export function acquireWriteLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Lease> {
-  return takeTurn(zk, path, "__WRIT__", () => true, options);
-}
-
-/**
  * Acquires several locks, or none. They are acquired in the order of their paths, which prevents deadlocks between
- * callers of this function.
+ * callers of this function. If one is lost during the wait for another, it begins again.
  */
 export async function acquireLocks(
   zk: ZooKeeper,
   paths: readonly string[],
-  options: WaitOptions = {},
-): Promise<AsyncDisposable & { readonly leases: ReadonlyMap<string, Lease>; release(): Promise<void> }> {
-  const leases = new Map<string, Lease>();
-  const release = async (): Promise<void> => {
-    await Promise.all([...leases.values()].map((lease) => lease.release()));
-  };
-  try {
-    await patiently(zk, options, async (signal) => {
-      const limited = signal === undefined ? {} : { signal };
-      for (const path of [...new Set(paths)].sort()) leases.set(path, await acquireLock(zk, path, limited));
-    });
-  } catch (error) {
-    await release();
-    throw error;
-  }
-  return { leases, release, [Symbol.asyncDispose]: release };
-}
-
-async function takeTurn(
-  zk: ZooKeeper,
-  path: string,
-  name: string,
-  blocks: (name: string) => boolean,
-  options: WaitOptions,
-): Promise<Lease> {
-  return patiently(zk, options, async (signal) => {
-    const place = await join(zk, path, name, null);
+  options: RecipeOptions = {},
+): Promise<Leases> {
+  const call = callLimit(zk, options);
+  for (;;) {
+    const leases = new Map<string, Lease>();
+    const anyLost = new AbortController();
+    const limit = new Limit(zk, { signal: anyLost.signal }, call);
+    const release = async (): Promise<void> => {
+      await Promise.all([...leases.values()].map((lease) => lease.release()));
+    };
+    const lost = (): AbortSignal => {
+      for (const lease of leases.values()) if (lease.lost.aborted) anyLost.abort(lease.lost.reason);
+      return anyLost.signal;
+    };
     try {
-      await turn(zk, path, place, blocks, signal);
+      for (const path of [...new Set(paths)].sort()) {
+        const lease = await contend(zk, { ...MUTEX, path, acl: options.acl }, limit);
+        leases.set(path, lease);
+        lease.lost.addEventListener("abort", () => anyLost.abort(lease.lost.reason));
+        lost().throwIfAborted();
+      }
+      return {
+        leases,
+        get lost() {
+          return lost();
+        },
+        release,
+        [Symbol.asyncDispose]: release,
+      };
     } catch (error) {
-      await leave(zk, place);
-      throw error;
+      await briefly(zk, release(), call).catch(() => {});
+      if (!(error instanceof LeaseLost) || error !== anyLost.signal.reason) throw error;
     }
-    const release = (): Promise<void> => leave(zk, place);
-    return { fence: place.fence, lost: sessionSignal(zk), release, [Symbol.asyncDispose]: release };
-  });
+  }
 }

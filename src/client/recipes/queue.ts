@@ -2,61 +2,63 @@
  * A queue for many producers and consumers, compatible with ZooKeeper's DistributedQueue and Curator's
  * SimpleDistributedQueue.
  */
-import { NoNode } from "../errors.ts";
-import type { Data } from "../operations.ts";
+import { NoAuth, NoNode, NotEmpty } from "../errors.ts";
+import type { Limit } from "../limit.ts";
+import { under } from "../limited-operations.ts";
+import { type Data, OPEN_ACL } from "../operations.ts";
+import { childPath } from "../paths.ts";
+import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import {
-  changed,
-  child,
-  ensurePath,
-  inOrder,
-  patiently,
-  persistently,
-  unlessThere,
-  type WaitOptions,
-} from "./turn-queue.ts";
+import { inOrder } from "./nodes.ts";
+import type { RecipeOptions } from "./options.ts";
+import { callLimit, persistently, until, workLimit } from "./waiting.ts";
 
-const ITEM = "qn-";
+const PREFIX = "qn-";
+const ITEM = /^qn-\d{10}$/;
 
-/** Appends an item. After a ConnectionLoss whose `sent` is true, the item may have been added or not. */
-export async function enqueue(zk: ZooKeeper, path: string, data: Data): Promise<void> {
-  for (;;) {
-    try {
-      await zk.create(child(path, ITEM), data, { sequential: true });
-      return;
-    } catch (error) {
-      if (!(error instanceof NoNode)) throw error;
-    }
-    await ensurePath(zk, path);
-  }
+/** Appends an item. After an error with `outcomeUnknown`, the item may have been added or not. */
+export async function enqueue(zk: ZooKeeper, path: string, data: Data, options: RecipeOptions = {}): Promise<void> {
+  const creation = { acl: options.acl ?? OPEN_ACL, sequential: true, parents: true };
+  await under(zk, callLimit(zk, options)).create(childPath(path, PREFIX), data, creation);
 }
 
 /**
- * Waits for the first item and removes it, so that no other client gets it. If the client dies, or this rejects with a
- * ConnectionLoss whose `sent` is true, the item may be lost. Assign work that must not be lost instead (see the guide's
+ * Waits for the first item that this client may read and removes it, so that no other client gets it. If the caller
+ * gives up while the removal is under way, the item is put back. If the client dies or loses its connection then, the
+ * item may be lost, and the error has `outcomeUnknown`. Assign work that must not be lost instead (see the guide's
  * master and workers).
+ * @param options `acl` is for an item that is put back; by default it gets its own again
  */
-export function dequeue(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Buffer | null> {
-  return patiently(zk, options, async (signal) => {
-    await ensurePath(zk, path);
-    const isEmpty = (names: readonly string[]): boolean => !names.some((name) => name.startsWith(ITEM));
-    for (;;) {
-      const names = await changed((wake) => persistently(() => zk.getChildren(path, wake)), isEmpty, signal);
-      for (const name of inOrder(names.filter((one) => one.startsWith(ITEM)))) {
-        const item = child(path, name);
-        const node = await persistently(() => zk.getData(item)).catch(unlessThere);
-        if (node !== null && (await taken(zk, item))) return node.data;
-      }
+export async function dequeue(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Buffer | null> {
+  const call = callLimit(zk, options);
+  return until(zk, path, call, async () => {
+    const names = await persistently(zk, path, call, (zk) => zk.getChildren(path).catch(unless([NoNode], [])));
+    for (const name of inOrder(names.filter((one) => ITEM.test(one)))) {
+      const data = await take(zk, childPath(path, name), call, options);
+      if (data !== undefined) return data;
     }
+    return undefined;
   });
 }
 
-async function taken(zk: ZooKeeper, item: string): Promise<boolean> {
+/** @returns undefined if another client was faster, or the item cannot be read */
+async function take(zk: ZooKeeper, item: string, call: Limit, options: RecipeOptions) {
+  const read = await persistently(zk, item, call, (operations) =>
+    Promise.all([operations.getData(item), operations.getAcl(item)]).catch(unless([NoNode, NoAuth], null)),
+  );
+  if (read === null) return undefined;
+  const [{ data }, { acl }] = read;
+  call.check(item);
+  // Without the caller's limit, so that its answer is known. The connection has just answered, so it is sent at once.
+  const deleted = zk.delete(item).then(() => true, unless([NoNode, NotEmpty], false));
   try {
-    await zk.delete(item);
-    return true;
-  } catch (error) {
-    if (error instanceof NoNode) return false;
-    throw error;
+    return (await call.race(deleted, item)) ? data : undefined;
+  } catch {
+    // A client that is closed still gets the answer.
+    if (!call.isOver) return (await deleted) ? data : undefined;
+    // Not repeated if its answer is lost: another client may have taken the item again.
+    const putBack = () => under(zk, workLimit(zk)).create(item, data, { acl: options.acl ?? acl });
+    deleted.then((wasOurs) => (wasOurs ? putBack() : null)).catch(() => {});
+    throw call.error(item, true);
   }
 }

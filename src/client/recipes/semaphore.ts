@@ -1,35 +1,38 @@
 /** A fixed number of permits shared by many clients, compatible with Curator's InterProcessSemaphoreV2. */
+import { Limit } from "../limit.ts";
+import { childPath } from "../paths.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { acquireLock, type Lease } from "./lock.ts";
-import { changed, child, join, leave, patiently, persistently, sessionSignal, type WaitOptions } from "./turn-queue.ts";
+import { contend, type Lease } from "./contender.ts";
+import { type RecipeOptions, requireCount } from "./options.ts";
+import { briefly, callLimit } from "./waiting.ts";
+
+const isLease = (name: string): boolean => /lease-\d{10}$/.test(name);
 
 /**
- * Waits for one of `permits` permits, in the order of the requests. It is held until `release` or until the session
- * ends. A disconnected client cannot know whether its session has ended, so for a while there may be more holders than
- * permits. `fence` increases with each holder.
+ * Waits for one of `permits` permits, in the order of the requests.
  * @param permits total number; all clients must pass the same
  */
-export function acquirePermit(zk: ZooKeeper, path: string, permits: number, options: WaitOptions = {}): Promise<Lease> {
-  return patiently(zk, options, async (signal) => {
-    // One client at a time looks for a free permit; the others wait for this lock.
-    const first = await acquireLock(zk, child(path, "locks"), signal === undefined ? {} : { signal });
+export async function acquirePermit(
+  zk: ZooKeeper,
+  path: string,
+  permits: number,
+  options: RecipeOptions = {},
+): Promise<Lease> {
+  requireCount(path, "permits", permits);
+  const { acl } = options;
+  const call = callLimit(zk, options);
+  for (;;) {
+    // One client at a time waits among the leases. Curator counts all nodes there, so a second would block it for ever.
+    const first = await contend(zk, { path: childPath(path, "locks"), names: ["lock-"], acl }, call);
+    const { lost } = first;
     try {
-      return await takePermit(zk, child(path, "leases"), permits, signal);
-    } finally {
-      await first.release();
+      const contest = { path: childPath(path, "leases"), names: ["lease-"], blocks: isLease, permits, acl } as const;
+      const permit = await contend(zk, contest, new Limit(zk, { signal: lost }, call));
+      first.release().catch(() => {});
+      return permit;
+    } catch (error) {
+      await briefly(zk, first.release(), call).catch(() => {});
+      if (!lost.aborted || error !== lost.reason) throw error;
     }
-  });
-}
-
-async function takePermit(zk: ZooKeeper, parent: string, permits: number, signal?: AbortSignal): Promise<Lease> {
-  const place = await join(zk, parent, "lease-", null);
-  const tooMany = (holders: readonly string[]): boolean => holders.length > permits;
-  try {
-    while (tooMany(await changed((wake) => persistently(() => zk.getChildren(parent, wake)), tooMany, signal)));
-  } catch (error) {
-    await leave(zk, place);
-    throw error;
   }
-  const release = (): Promise<void> => leave(zk, place);
-  return { fence: place.fence, lost: sessionSignal(zk), release, [Symbol.asyncDispose]: release };
 }

@@ -2,16 +2,15 @@
 import { type ClientOptions, connect } from "../connect.ts";
 import { SessionExpired } from "../errors.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { sessionSignal } from "./turn-queue.ts";
 
 /**
- * Runs work that depends on a session: registrations, locks, watches. When the session expires, `lost` is aborted; once
+ * For work with ephemeral nodes or watchers of its own, which no recipe restores. When the session expires, `lost` is aborted; once
  * `work` has ended, it is started again in a new session. Resolves or rejects with the result of `work` if its session
  * is still alive then.
  *
  * ```ts
  * await inSessions("127.0.0.1:2181", async (zk, lost) => {
- *   await registerService(zk, "/services", { name: "web", address: "10.0.0.1", port: 80 });
+ *   await zk.create("/workers/worker-", "", { ephemeral: true, sequential: true });
  *   await once(lost, "abort");
  * });
  * ```
@@ -24,12 +23,11 @@ export async function inSessions<T>(
   const { signal, ...clientOptions } = options;
   for (;;) {
     signal?.throwIfAborted();
-    const zk = connect(connectString, clientOptions);
-    const lost = sessionSignal(zk);
+    const zk = connect(connectString, { ...clientOptions, renewSession: false });
     const stop = (): void => void zk.close();
     signal?.addEventListener("abort", stop, { once: true });
     try {
-      const result = await work(zk, lost);
+      const result = await work(zk, zk.ended);
       signal?.throwIfAborted();
       if (zk.state !== "expired") return result;
     } catch (error) {

@@ -80,7 +80,7 @@ test("error messages are those of zkCli", () => {
   expect(errorText(errorFor(-101, "/a"))).toBe("Node does not exist: /a");
   expect(errorText(errorFor(-103, "/a"))).toBe("version No is not valid : /a");
   expect(errorText(errorFor(-4, "/a"))).toBe("KeeperErrorCode = ConnectionLoss for /a");
-  expect(errorText(new ConnectionLoss("/a", false, new Error("zk1:2181: connect ECONNREFUSED")))).toBe(
+  expect(errorText(new ConnectionLoss("/a", new Error("zk1:2181: connect ECONNREFUSED")))).toBe(
     "KeeperErrorCode = ConnectionLoss for /a\nzk1:2181: connect ECONNREFUSED",
   );
   expect(errorText(errorFor(-6, null))).toBe("KeeperErrorCode = Unimplemented");

@@ -1,8 +1,8 @@
 /** setquota, listquota and delquota, as in zkCli (SetQuotaCommand, ListQuotaCommand, DelQuotaCommand). */
 import { NodeExists, NoNode, type ZooKeeper } from "../index.ts";
+import { childPath } from "../paths.ts";
 import type { Command } from "./command.ts";
 import { CliError } from "./line-syntax.ts";
-import { childPath } from "./subtree.ts";
 
 const ROOT = "/zookeeper/quota";
 const LIMITS = "zookeeper_limits";

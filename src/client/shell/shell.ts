@@ -185,7 +185,13 @@ export class Shell {
 
   #connect(server: string): ZooKeeper {
     const { timeoutMs, readOnly, protection } = this.#options;
-    const zk = connect(server, { timeoutMs, readOnly, ...protection });
+    const zk = connect(server, {
+      sessionTimeoutMs: timeoutMs,
+      renewSession: false,
+      localExpiry: false,
+      readOnly,
+      ...protection,
+    });
     this.#server = server;
     zk.onState((state) => this.#event({ type: "None", state, path: null }));
     return zk;

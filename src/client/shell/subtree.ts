@@ -3,10 +3,7 @@
  * consistent snapshot.
  */
 import { NoNode, type Watcher, type ZooKeeper } from "../index.ts";
-
-export function childPath(parent: string, name: string): string {
-  return parent === "/" ? `/${name}` : `${parent}/${name}`;
-}
+import { childPath } from "../paths.ts";
 
 /** Calls `visit` for each node, breadth first, with names sorted. */
 export async function visitSubtree(

@@ -2,8 +2,8 @@
 
 import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ZooKeeper } from "../index.ts";
+import { childPath } from "../paths.ts";
 import type { Command } from "./command.ts";
-import { childPath } from "./subtree.ts";
 
 const SHOWN = 60;
 

@@ -326,12 +326,17 @@ async function unlinkIfThere(path: string): Promise<void> {
 
 /** Makes created, renamed and removed directory entries durable. Apache ZooKeeper does not do this. */
 export async function syncDirectory(dir: string): Promise<void> {
-  const handle = await open(dir, constants.O_RDONLY);
+  const handle = await open(dir, constants.O_RDONLY).catch(unlessUnsupported);
   try {
-    await handle.sync();
+    await handle?.sync().catch(unlessUnsupported);
   } finally {
-    await handle.close();
+    await handle?.close();
   }
+}
+
+/** Windows and some network file systems cannot sync a directory, and keep its entries in their own way. */
+function unlessUnsupported(error: unknown): undefined {
+  if (!["EPERM", "EISDIR", "EINVAL", "ENOTSUP"].some((code) => isErrno(error, code))) throw error;
 }
 
 function isErrno(error: unknown, code: string): boolean {

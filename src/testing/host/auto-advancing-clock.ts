@@ -1,9 +1,11 @@
 /**
  * The clock of an in-memory ensemble. Events that need no time (messages, replies, watch events) happen at once. Time
- * advances only while a client's promise is pending, or when a test requests it.
+ * advances when a test asks for it, and otherwise only while the application waits for a client.
  */
 
-import { turnOfEventLoop } from "../system/real-time.ts";
+import { soon } from "../../client/connection/completions.ts";
+import type { ClientInputs } from "../../client/io.ts";
+import { afterRealTime, turnOfEventLoop } from "../system/real-time.ts";
 import { VirtualClock } from "./clock.ts";
 
 /** A condition that may need time to pass. */
@@ -13,23 +15,46 @@ interface Wish {
   readonly settle: (error?: unknown) => void;
 }
 
-/** Longest time to advance while no client receives anything, in ms. */
+/** Longest time to advance for a call without a time limit, in ms. */
 const PATIENCE_MS = 600_000;
+/** A test that has done nothing for so long, in real ms, is taken to wait for a lock or a loop. */
+const IDLE_MS = 100;
 /** More events than this at one moment indicate an endless loop. */
 const MOST_AT_ONCE = 1_000_000;
 
 export class AutoAdvancingClock extends VirtualClock {
   /** A client has received something; the application may react before time advances. */
   told = false;
-  readonly #awaited: () => boolean;
+  readonly #clients: ReadonlySet<ClientInputs>;
   readonly #wishes = new Set<Wish>();
   #passing = false;
   #patienceEndsMs = 0;
+  readonly #servesWaits: boolean;
+  #stopped = false;
+  /** The waits of the clients since the test last did something, and how far time may advance for them. */
+  #waits: readonly object[] = [];
+  #idleUntilMs: number | null = null;
+  #stopIdleTimer = (): void => {};
 
-  /** @param awaited whether the application waits for a promise that requires time to advance */
-  constructor(awaited: () => boolean) {
+  /** @param servesWaits whether time also advances for calls that wait for more than an answer */
+  constructor(clients: ReadonlySet<ClientInputs>, servesWaits: boolean) {
     super();
-    this.#awaited = awaited;
+    this.#clients = clients;
+    this.#servesWaits = servesWaits;
+  }
+
+  /** The test has done something that may let a wait end. */
+  disturb(): void {
+    this.#waits = [];
+    this.#idleUntilMs = null;
+    this.#stopIdleTimer();
+    this.#wake();
+  }
+
+  /** From now on, a recipe under way keeps neither the clock nor the process running. */
+  abandonWaits(): void {
+    this.#stopped = true;
+    this.disturb();
   }
 
   override after(delayMs: number, run: () => void): ReturnType<VirtualClock["after"]> {
@@ -43,7 +68,7 @@ export class AutoAdvancingClock extends VirtualClock {
     await new Promise<void>((resolve, reject) => {
       const settle = (error?: unknown) => (error === undefined ? resolve() : reject(error));
       this.#wishes.add({ fulfilled, untilMs: this.nowMs + withinMs, settle });
-      this.#wake();
+      this.disturb();
     });
     return fulfilled();
   }
@@ -64,7 +89,7 @@ export class AutoAdvancingClock extends VirtualClock {
   #wake(): void {
     if (this.#passing) return;
     this.#passing = true;
-    queueMicrotask(() => void this.#pass());
+    soon(() => void this.#pass());
   }
 
   async #pass(): Promise<void> {
@@ -72,14 +97,17 @@ export class AutoAdvancingClock extends VirtualClock {
     try {
       for (;;) {
         this.#atOnce();
-        if (this.told && (this.#wishes.size > 0 || this.#awaited())) {
+        if (this.told && (this.#wishes.size > 0 || this.#awaitedUntilMs() > this.nowMs)) {
           this.told = false;
-          this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
+          if (!this.#stopped) this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
           await turnOfEventLoop();
           continue;
         }
-        const untilMs = this.#wanted();
-        if (untilMs === null) break;
+        if (this.#settleWishes()) continue;
+        // While a test advances the clock, it moves no further than the test has asked.
+        const wished = [...this.#wishes].map(({ untilMs }) => untilMs);
+        const untilMs = wished.length > 0 ? Math.min(...wished) : this.#awaitedUntilMs();
+        if (untilMs <= this.nowMs) break;
         this.next(untilMs);
       }
     } catch (error) {
@@ -100,15 +128,33 @@ export class AutoAdvancingClock extends VirtualClock {
     }
   }
 
-  /** How far time may advance; null if nobody waits. */
-  #wanted(): number | null {
-    for (const wish of this.#wishes) {
-      if (this.nowMs < wish.untilMs && !wish.fulfilled()) continue;
+  /** @returns whether one was settled */
+  #settleWishes(): boolean {
+    const due = [...this.#wishes].filter((wish) => this.nowMs >= wish.untilMs || wish.fulfilled());
+    if (due.length === 0) return false;
+    for (const wish of due) {
       this.#wishes.delete(wish);
       wish.settle();
     }
-    let untilMs = this.#awaited() ? this.#patienceEndsMs : this.nowMs;
-    for (const wish of this.#wishes) untilMs = Math.max(untilMs, wish.untilMs);
-    return untilMs > this.nowMs ? untilMs : null;
+    this.told = true;
+    return true;
+  }
+
+  /** How far time may advance for the application. */
+  #awaitedUntilMs(): number {
+    const clients = [...this.#clients];
+    if (clients.some(({ pending }) => pending)) return this.#patienceEndsMs;
+    const waits = this.#servesWaits && !this.#stopped ? clients.flatMap((client) => [...client.waits]) : [];
+    if (waits.length !== this.#waits.length || waits.some((wait, index) => wait !== this.#waits[index])) {
+      this.disturb();
+      this.#waits = waits;
+      const endsMs = waits.map(({ untilMs }) => (Number.isFinite(untilMs) ? untilMs : this.nowMs + PATIENCE_MS));
+      const idle = (): void => {
+        this.#idleUntilMs = endsMs.reduce((a, b) => Math.max(a, b));
+        this.#wake();
+      };
+      if (waits.length > 0) this.#stopIdleTimer = afterRealTime(IDLE_MS, idle);
+    }
+    return this.#idleUntilMs ?? this.nowMs;
   }
 }

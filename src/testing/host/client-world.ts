@@ -9,7 +9,7 @@ export interface SimClientOptions {
   readonly network: Sockets;
   readonly random: Random;
   /** Name of the client's host in the simulated network, for injecting faults. */
-  host(): string;
+  host(client: ClientInputs): string;
   /** Maps a name in the client's server list to a host in the simulated network. */
   resolve?(name: string): string;
   /** Clients that have a socket or a timer. */
@@ -23,7 +23,7 @@ export function clientWorld(options: SimClientOptions): ClientWorld {
   return {
     environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs, random: random.next },
     open: (client) => {
-      const io = new SimClientIo(options, options.host(), client);
+      const io = new SimClientIo(options, options.host(client), client);
       return (effect) => io.perform(effect);
     },
   };

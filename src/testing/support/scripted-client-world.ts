@@ -82,7 +82,9 @@ export class ScriptedClientWorld {
       this.core = new ConnectionCore({
         servers,
         chroot,
-        timeoutMs: options.timeoutMs ?? 30_000,
+        timeoutMs: options.sessionTimeoutMs ?? 30_000,
+        expiresLocally: options.localExpiry ?? false,
+        renews: options.renewSession ?? false,
         readOnly: options.readOnly ?? false,
         maxFrameBytes: options.maxFrameBytes ?? 1_000_000,
         backoff: options.backoff ?? { firstMs: 100, longestMs: 1000 },

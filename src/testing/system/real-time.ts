@@ -1,11 +1,19 @@
 /** The real event loop and the real clock, for ensembles in memory. */
+import { performance } from "node:perf_hooks";
+import timers from "node:timers";
 
 // Saved when this module is loaded, so that tests that replace the process's timers do not stop an ensemble.
-const { setImmediate, setTimeout, clearTimeout, performance } = globalThis;
+const { setImmediate, setTimeout, clearTimeout } = timers;
 
 /** Resolves at the end of this turn of the event loop, after all promise callbacks. */
 export function turnOfEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
+}
+
+/** @returns a function that cancels it */
+export function afterRealTime(ms: number, callback: () => void): () => void {
+  const timer = setTimeout(callback, ms);
+  return () => clearTimeout(timer);
 }
 
 /**

@@ -26,10 +26,13 @@ export interface ClientVariant {
   readonly login?: boolean;
   /** Whether the first login is at a server that accepts writes. After that, read-only and writable servers alternate. */
   readonly writableFirst?: boolean;
+  /** Whether the client gives up a session by itself, and begins a new one after each expiry. */
+  readonly outlivesSessions?: boolean;
 }
 
 export const CLIENT_TIMEOUT_MS = 30_000;
 const GRANTED_MS = 12_000;
+const EXPIRY = "client:expiry";
 const LONG_MS = 100_000;
 
 export const clientAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
@@ -76,6 +79,7 @@ export class ClientRig extends RecordingRig {
   #probe: number | null = null;
   #probeServer = 0;
   #authSent = false;
+  #expiryRuns = false;
   /** Whether a login is in progress, and what the server has granted before. */
   #logsIn = false;
   #readOnlyGranted: boolean;
@@ -93,6 +97,8 @@ export class ClientRig extends RecordingRig {
       maxFrameBytes: 1_000_000,
       backoff: { firstMs: 100, longestMs: 1000 },
       session: undefined,
+      expiresLocally: variant.outlivesSessions ?? false,
+      renews: variant.outlivesSessions ?? false,
       // Accepts any number of tokens; an empty one is the last.
       login: variant.login === true ? () => ({ step: (token) => (token.length === 0 ? null : token) }) : undefined,
       environment: { monotonicMs: () => this.#nowMs, wallMs: () => this.#nowMs, random: () => 0.5 },
@@ -109,7 +115,7 @@ export class ClientRig extends RecordingRig {
 
   /** The event that follows from an answer to the handshake is raised in the same step. */
   override mayFollow({ type }: EventObject): boolean {
-    return type === "SESSION_ESTABLISHED" || type === "LOGIN_REQUIRED";
+    return type === "SESSION_ESTABLISHED" || type === "LOGIN_REQUIRED" || type === "RENEWAL_REQUESTED";
   }
 
   mood(): string {
@@ -213,6 +219,13 @@ export class ClientRig extends RecordingRig {
       case "BACKOFF_PASSED":
         core.timerFired("client:backoff");
         return null;
+      case "EXPIRY_PASSED":
+        if (!this.#timersSet.delete(EXPIRY)) return "the session does not expire by itself";
+        this.#expiryRuns = false;
+        core.timerFired(EXPIRY);
+        return null;
+      case "RENEWAL_REQUESTED":
+        return "it follows an expiry at once, or never";
       case "WRITABLE_SERVER_FOUND": {
         const probe = this.#probe;
         if (probe === null) return "no other server is being asked";
@@ -282,11 +295,13 @@ export class ClientRig extends RecordingRig {
         return;
       case "timer.set":
         this.#timersSet.add(effect.id);
-        this.outputs.push(effect.id === "client:backoff" ? "backoff on" : `timer ${effect.id} ${effect.delayMs}`);
+        if (effect.id === EXPIRY) this.outputs.push("expiry on");
+        else this.outputs.push(effect.id === "client:backoff" ? "backoff on" : `timer ${effect.id} ${effect.delayMs}`);
         return;
       case "timer.clear":
         this.#timersSet.delete(effect.id);
-        this.outputs.push(effect.id === "client:backoff" ? "backoff off" : `timer ${effect.id} off`);
+        if (effect.id === EXPIRY) this.outputs.push("expiry off");
+        else this.outputs.push(effect.id === "client:backoff" ? "backoff off" : `timer ${effect.id} off`);
         return;
       case "turn.end":
     }
@@ -360,6 +375,14 @@ export class ClientRig extends RecordingRig {
         return ["backoff on"];
       case "backoff.stop":
         return ["backoff off"];
+      case "expiry.start":
+        this.#expiryRuns = this.#variant.outlivesSessions === true;
+        return this.#expiryRuns ? ["expiry on"] : [];
+      case "expiry.stop": {
+        const ran = this.#expiryRuns;
+        this.#expiryRuns = false;
+        return ran ? ["expiry off"] : [];
+      }
       case "state.announce":
         return [`state ${STATES[chart.state.split(".")[0] as string]}`];
       default:

@@ -1,0 +1,92 @@
+/** A client's operations with limits: `zk.with({ … })`. */
+import type { Limit } from "./limit.ts";
+import type { Session } from "./session.ts";
+import { Transaction } from "./transaction.ts";
+
+const READS = [
+  "exists",
+  "getData",
+  "getChildren",
+  "getChildren2",
+  "getAcl",
+  "getAllChildrenNumber",
+  "getEphemerals",
+  "getConfig",
+  "multiRead",
+] as const;
+
+const OTHERS = [
+  "get",
+  "set",
+  "update",
+  "whoAmI",
+  "sync",
+  "check",
+  "addWatch",
+  "removeWatches",
+  "create",
+  "create2",
+  "delete",
+  "deleteAll",
+  "setData",
+  "setAcl",
+  "multi",
+  "reconfig",
+] as const;
+
+export type OperationName = (typeof READS)[number] | (typeof OTHERS)[number] | "transaction";
+type Call = (...args: unknown[]) => Promise<unknown>;
+type Client = Session & Record<OperationName, unknown>;
+
+/** @param limitOf returns the limit of each call @internal */
+export function limitedOperations<C extends Client>(zk: C, limitOf: () => Limit): Pick<C, OperationName> {
+  return new LimitedOperations(zk, limitOf) as unknown as Pick<C, OperationName>;
+}
+
+/** Operations that are parts of one call, and share its limit. @internal */
+export function under<C extends Client>(zk: C, limit: Limit): Pick<C, OperationName> {
+  return limitedOperations(zk, () => limit);
+}
+
+class LimitedOperations {
+  readonly #zk: Client;
+  readonly #limitOf: () => Limit;
+
+  constructor(zk: Client, limitOf: () => Limit) {
+    this.#zk = zk;
+    this.#limitOf = limitOf;
+  }
+
+  transaction(): Transaction {
+    return new Transaction((ops) => this.#call("multi", false, [ops]) as never);
+  }
+
+  /** The core gives its limit to the requests that are made during the call. */
+  #call(name: OperationName, isRead: boolean, args: unknown[]): Promise<unknown> {
+    const zk = this.#zk;
+    const limit = this.#limitOf();
+    const path = typeof args[0] === "string" ? args[0] : null;
+    if (limit.isOver) return Promise.reject(limit.error(path));
+    const outer = zk.core.limit;
+    zk.core.limit = limit;
+    try {
+      const synced = isRead && limit.linearizable ? (zk.sync as Call)(path ?? "/") : null;
+      const answer = (zk[name] as Call)(...args);
+      return synced === null ? answer : Promise.all([synced, answer]).then(([, value]) => value);
+    } finally {
+      zk.core.limit = outer;
+    }
+  }
+
+  static {
+    for (const name of [...READS, ...OTHERS]) {
+      const isRead = READS.some((read) => read === name);
+      // Getters, so that the functions can be taken from the object.
+      Object.defineProperty(LimitedOperations.prototype, name, {
+        get(this: LimitedOperations) {
+          return (...args: unknown[]) => this.#call(name, isRead, args);
+        },
+      });
+    }
+  }
+}
