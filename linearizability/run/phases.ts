@@ -78,6 +78,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
     const verb = silent.length > 1 ? "do" : "does";
     return [...findings, `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`];
   }
+  for (const workload of workloads) await workload.finish?.();
   const found = await within(
     finalPhase(cluster, context, recorder, phases.leaderServes ?? true),
     "the last reads wait for their answers",

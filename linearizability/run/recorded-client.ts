@@ -200,7 +200,8 @@ export class RecordedClient {
     const completion = { t: this.#recorder.now(), id, xid, zxid };
     if (zxid < 0) {
       // There is no reply. A request that was never sent did not take effect; for all others this is unknown.
-      const { sent } = pending;
+      // OPERATIONTIMEOUT: it was withdrawn before the end of the turn.
+      const sent = err === ErrorCode.OPERATIONTIMEOUT ? null : pending.sent;
       const where = sent === null ? answered : { ...answered, conn: sent.conn, server: sent.server };
       const kind = sent === null ? "fail" : "info";
       this.#recorder.write({ kind, ...completion, ...where, err: errorName(err) });
@@ -239,7 +240,7 @@ export class RecordedClient {
     this.#recorder.write({ ...line, timeoutMs, lastZxidSeen });
     // All waiting requests are sent now.
     for (const waiting of this.#pending.values())
-      for (const pending of waiting) pending.sent ??= { conn: where.conn, server: where.server };
+      for (const pending of waiting) pending.sent = { conn: where.conn, server: where.server };
   }
 
   #where({ sessionId, generation, server }: ConnectionInfo): Where {

@@ -50,6 +50,8 @@ export interface SimulateOptions {
   readonly tell?: (line: string) => void;
   /** Records the servers' traces. */
   readonly traces?: TraceRecorder;
+  /** A workload besides those of the schedule. It needs no settings. */
+  readonly workloadOf?: (cluster: SimulatedCluster) => Workload;
 }
 
 export interface Outcome {
@@ -177,7 +179,7 @@ class Simulation {
       ...this.#schedule,
       cluster,
       recorder: this.#recorder,
-      workloads: this.#workloads,
+      workloads: [...this.#workloads, ...(this.#options.workloadOf ? [this.#options.workloadOf(cluster)] : [])],
       leastPerSecond: 0,
       healMs: HEAL_MS,
       leaderServes: cluster.servers[0]!.process.server!.config.leaderServes,

@@ -234,6 +234,8 @@ export interface Workload {
   setUp(context: WorkloadContext, client: RecordedClient): Promise<void>;
   /** Returns when the load has ended. */
   run(context: WorkloadContext): Promise<void>;
+  /** Called after the load, when all servers serve again. */
+  finish?(): Promise<void>;
 }
 
 export function several(count: number, actor: (index: number) => Promise<void>): Promise<void> {

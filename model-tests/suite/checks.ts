@@ -2,6 +2,7 @@
 
 import type { Check, Mutant } from "../checker/check.ts";
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
+import { CONTENDER_CHECKS } from "../models/contender-model.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
 import { LOGIN_CHECKS } from "../models/login/login-model.ts";
@@ -13,6 +14,7 @@ import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
 import { CLIENT_MUTANTS } from "../mutants/client-mutants.ts";
+import { CONTENDER_MUTANTS } from "../mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
@@ -44,6 +46,7 @@ export const CHECKS: readonly Check[] = [
   ...JOINED_CHECKS,
   ...RECONFIG_CHECKS,
   ...CLIENT_CHECKS,
+  ...CONTENDER_CHECKS,
   ...SERVERS_CHECKS,
 ];
 
@@ -55,6 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOINED_MUTANTS,
   ...RECONFIG_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...CONTENDER_MUTANTS,
   ...SERVERS_MUTANTS,
 ];
 

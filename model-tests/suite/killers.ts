@@ -4,6 +4,7 @@
  */
 
 import { CLIENT_INVARIANTS } from "../../spec/invariants/client.invariants.ts";
+import { CONTENDER_INVARIANTS } from "../../spec/invariants/contender.invariants.ts";
 import {
   ELECTION_GOALS,
   ELECTION_INVARIANTS,
@@ -28,11 +29,13 @@ import {
 } from "../../spec/invariants/zab.invariants.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import type { Mutant } from "../checker/check.ts";
+import { CALLER_IS_ANSWERED, CLEANS_UP } from "../models/contender-model.ts";
 import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-model.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { DEPOSED_SYNC } from "../mutants/client-mutants.ts";
+import { CONTENDER_MUTANTS } from "../mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
@@ -91,6 +94,11 @@ export const FAMILIES: readonly Family[] = [
     name: "sessions",
     invariants: [...names([...SESSION_INVARIANTS, ...CLIENT_INVARIANTS, ...WATCH_INVARIANTS]), CLIENTS_GO_ON],
     mutants: SESSION_MUTANTS,
+  },
+  {
+    name: "contender",
+    invariants: [...titles(CONTENDER_INVARIANTS), CALLER_IS_ANSWERED, CLEANS_UP],
+    mutants: CONTENDER_MUTANTS,
   },
   // Its other invariants are those of the families above and below.
   {

@@ -27,6 +27,7 @@ await runTool(command, async () => {
       ["election/MC4 new epoch", 60_000],
       ["servers/any fault", 400],
       ["servers/no quorum", 100],
+      ["contender/one", 100_000],
       ["login/servers", 20_000],
       ["login/impostor", 20_000],
       ["sessions/MC6 closing", 2_000],

@@ -18,6 +18,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   mutants: "node build/model-tests/suite/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",
   simulator: `${SIMULATE} --seeds 300`,
+  recipes: `RECIPE_RUNS=25 ${TEST} simulation/recipes`,
   deployments: `DEPLOYMENTS=1 ${TEST} test/deployments`,
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
   oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,

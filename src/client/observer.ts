@@ -26,7 +26,7 @@ export interface RequestInfo extends ConnectionInfo {
 export interface ReplyInfo extends RequestInfo {
   /**
    * ReplyHeader.err. Without a reply: CONNECTIONLOSS, or SESSIONEXPIRED, AUTHFAILED or CLOSING for requests that were
-   * never sent.
+   * never sent, or OPERATIONTIMEOUT for one that reached its limit just before it would have been sent.
    */
   readonly err: number;
   /** ReplyHeader.zxid: for a write its own txn, for a read the last txn applied by the server; -1 without a reply. */

@@ -541,6 +541,10 @@ export class ApplicationTimers {
     this.#perform = perform;
   }
 
+  get size(): number {
+    return this.#running.size;
+  }
+
   /** @returns a function that cancels the timer */
   after(delayMs: number, fire: () => void): () => void {
     if (delayMs > LONGEST_TIMER_MS) {

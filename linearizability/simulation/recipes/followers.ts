@@ -1,0 +1,192 @@
+/** Models of registrations, caches and loops: after the faults, each of them agrees with the servers. */
+import { NoAuth, NodeExists, NoNode, type Operations } from "../../../src/client/index.ts";
+import { childPath } from "../../../src/client/paths.ts";
+import {
+  followGroup,
+  followNode,
+  followServices,
+  joinGroup,
+  type KeptNode,
+  registerService,
+  TreeCache,
+} from "../../../src/client/recipes/index.ts";
+import { unless } from "../../../src/client/trees.ts";
+import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
+
+const ROOT = `${HOME}/services/web`;
+
+/** What a loop or a cache shows, and what it should; undefined if it has ended. */
+type Comparison = (tree: ReadonlyMap<string, string>) => readonly [shown: unknown, expected: unknown] | undefined;
+
+/** The data of the nodes that can be read, by path. */
+async function treeOf(zk: Operations, path = ROOT): Promise<[string, string][]> {
+  const node = await Promise.all([zk.getData(path), zk.getChildren(path)]).catch(unless([NoNode, NoAuth], null));
+  if (node === null) return [];
+  const below = await Promise.all(node[1].map((name) => treeOf(zk, childPath(path, name))));
+  return [[path, String(node[0].data)], ...below.flat()];
+}
+
+function compareAll(stage: Stage, property: string, comparisons: readonly Comparison[]): Promise<void> {
+  return stage.eventually(property, async () => {
+    const tree = new Map((await stage.witness(treeOf)).sort());
+    for (const compare of comparisons) {
+      const [shown, expected] = (compare(tree) ?? []).map((it) => JSON.stringify(it));
+      if (shown !== expected) return `${shown} instead of ${expected}.`;
+      if (shown !== undefined) stage.note("a comparison");
+    }
+    return null;
+  });
+}
+
+const sorted = (entries: Iterable<readonly [string, unknown]>, prefix = "") =>
+  [...entries].map(([name, data]) => [prefix + name, String(data)]).sort();
+
+/** Few names, so that clients often claim the same one. */
+export function groupModel(stage: Stage): RecipeModel {
+  const kept = new Set<{ readonly path: string; readonly node: KeptNode; data: string }>();
+  const comparisons: Comparison[] = [];
+  let joining = 0;
+  const members = (tree: ReadonlyMap<string, string>) => [...tree].filter(([path]) => path !== ROOT);
+  const isRegistered: Comparison = (tree) => {
+    const paths = [...kept].filter(({ node }) => !node.lost.aborted).map(({ path }) => path);
+    const alone = [...kept].filter(({ path }) => path.includes("/own") && paths.includes(path));
+    const present = members(tree).flatMap(([path]) => (path.includes("foreign") ? [] : path));
+    return [
+      [joining, present, alone.map(({ path }) => tree.get(path))],
+      [0, [...new Set(paths)].sort(), alone.map(({ data }) => data)],
+    ];
+  };
+  let own = 0;
+  return {
+    use({ zk }, choice, timeoutMs) {
+      if (choice % 6 === 0) {
+        const loop = stage.follow(
+          zk,
+          (signal) => followGroup(zk, ROOT, { signal }),
+          () => stage.sleep(choice % 100),
+        );
+        comparisons.push((tree) =>
+          loop.isOver ? undefined : [sorted(loop.value ?? [["", ""]], `${ROOT}/`), members(tree)],
+        );
+      } else if (choice % 6 === 1) {
+        const loop = stage.follow(zk, (signal) => followServices(zk, `${HOME}/services`, "web", { signal }));
+        const ids = (tree: ReadonlyMap<string, string>) =>
+          members(tree).flatMap(([, data]) => (data.startsWith("{") ? JSON.parse(data).id : []));
+        comparisons.push((tree) => (loop.isOver ? undefined : [loop.value?.map(({ id }) => id).sort(), ids(tree)]));
+      } else if (choice % 6 === 2) {
+        const member = [...kept][choice % kept.size];
+        if (member === undefined || member.node.lost.aborted) return;
+        member.data = `changed ${choice}`;
+        member.node.setData(member.data).catch(() => member.node.lost.aborted || stage.fail("NoComplaint", "setData"));
+      } else {
+        const id = choice % 6 === 3 ? `shared${choice % 5 === 0}` : `own${own++}`;
+        const service = { name: "web", address: "a", id };
+        const join = async (options: CallOptions): Promise<[KeptNode, string]> => {
+          if (choice % 6 < 5) return [await joinGroup(zk, ROOT, id, `${choice}`, options), `${choice}`];
+          const node = await registerService(zk, `${HOME}/services`, service, options);
+          return [node, JSON.stringify(node.instance)];
+        };
+        const done = ([node, data]: [KeptNode, string]): void => {
+          const member = { path: `${ROOT}/${id}`, node, data };
+          joining--;
+          kept.add(member);
+          node.lost.addEventListener(
+            "abort",
+            () => zk.ended.aborted || stage.fail("NoComplaint", node.lost.reason.stack),
+          );
+          stage.keep(() => {
+            kept.delete(member);
+            return node.release();
+          });
+        };
+        const excused = (error: Error) => error instanceof NodeExists && id.startsWith("shared");
+        joining++;
+        stage.call(zk, timeoutMs, join, { done, excused, failed: () => joining-- });
+      }
+    },
+    async intrude(zk, choice) {
+      const victim = [...kept][choice % kept.size];
+      if (choice % 3 === 0 && victim !== undefined) return zk.delete(victim.path);
+      await zk.create(`${ROOT}/foreign`, "not JSON", { parents: true, acl: ACL }).catch(unless([NodeExists], null));
+      return zk.create(`${ROOT}/foreign-hidden`, null, { acl: UNREADABLE });
+    },
+    async finish() {
+      await compareAll(stage, "RegistrationsComeBack", [isRegistered, ...comparisons]);
+      // Two clients with one name must not replace each other's node without end.
+      const before = await stage.witness((zk) => zk.exists(ROOT));
+      await stage.sleep(500);
+      const changes = ((await stage.witness((zk) => zk.exists(ROOT)))?.cversion ?? 0) - (before?.cversion ?? 0);
+      if (changes > 4 * kept.size + 4) stage.fail("NoFight", `The group has changed ${changes} times at rest.`);
+    },
+  };
+}
+
+/** All loops of a client are on few paths, so that they begin and end beside each other. */
+export function cacheModel(stage: Stage): RecipeModel {
+  const paths = [ROOT, `${ROOT}/a`, `${ROOT}/a/b`, `${ROOT}/c`];
+  const comparisons: Comparison[] = [];
+  const change = (zk: Operations, choice: number) => {
+    const path = paths[choice % paths.length]!;
+    if (choice % 5 === 0) return zk.deleteAll(path);
+    if (choice % 7 === 0) return zk.create(`${path}/foreign`, null, { acl: UNREADABLE });
+    return zk.set(path, `${choice}`, { acl: ACL });
+  };
+  return {
+    use({ zk }, choice, timeoutMs) {
+      const path = paths[choice % 3 === 0 ? 1 : 0]!;
+      const kind = choice % 8;
+      if (kind === 0) {
+        const loop = stage.follow(zk, (signal) => followNode(zk, path, { signal }));
+        comparisons.push((tree) =>
+          loop.isOver ? undefined : [loop.value && String(loop.value.data), tree.get(path) ?? null],
+        );
+      } else if (kind === 1) {
+        let names: string[] | null | undefined;
+        const look = async () => {
+          const children = zk
+            .with({ retry: true })
+            .getChildren(path)
+            .catch(unless([NoNode], null));
+          names = (await children)?.filter((name) => name !== "foreign").sort() ?? null;
+        };
+        const loop = stage.follow(zk, (signal) => zk.watch(path, { signal }), look);
+        const below = (tree: ReadonlyMap<string, string>) =>
+          ["a", "b", "c"].filter((name) => tree.has(`${path}/${name}`));
+        comparisons.push((tree) => (loop.isOver ? undefined : [names, tree.has(path) ? below(tree) : null]));
+      } else if (kind === 2) {
+        const done = (cache: TreeCache): void => {
+          const told = new Map([...cache.entries()].map(([one, { data }]) => [one, data]));
+          const changes = cache.changes();
+          const replay = async (): Promise<void> => {
+            for await (const { type, path, node } of changes) {
+              if (told.has(path) === (type === "added")) stage.fail("ChangesAddUp", `${path} is ${type}.`);
+              if (type === "removed") told.delete(path);
+              else told.set(path, node.data);
+            }
+          };
+          const ended = replay();
+          stage.keep(() => {
+            cache.close();
+            return ended;
+          });
+          const cached = () => sorted([...cache.entries()].map(([one, { data }]) => [one, data]));
+          comparisons.push((tree) =>
+            cache.lost.aborted
+              ? undefined
+              : [
+                  [cached(), sorted(told)],
+                  [[...tree], [...tree]],
+                ],
+          );
+        };
+        stage.call(zk, timeoutMs, (options) => TreeCache.of(zk, ROOT, options), { done });
+      } else change(zk.with({ timeoutMs: 500 }), choice >> 3).catch(() => {});
+    },
+    intrude: change,
+    async finish() {
+      await compareAll(stage, "NoLoopFallsSilent", comparisons);
+      await stage.witness((zk) => zk.set(paths[2]!, "last", { acl: ACL }).then(() => zk.setData(ROOT, "last")));
+      await compareAll(stage, "NoLoopFallsSilent", comparisons);
+    },
+  };
+}

@@ -1,0 +1,47 @@
+/** Every recipe against its model, on the simulator. `npm run check -- recipes` has more runs. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { counterModel, doubleBarrierModel, gateModel, queueModel } from "./exchanges.ts";
+import { cacheModel, groupModel } from "./followers.ts";
+import { electionModel, lockModel, permitModel, readWriteLockModel } from "./holders.ts";
+import { recipeProperty } from "./run.ts";
+
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
+const RUNS = Number(process.env["RECIPE_RUNS"] ?? 4);
+/** With so many runs, each model must have come upon what it is there for. */
+const ENOUGH_RUNS = 20;
+const SHRINK_WITHIN_MS = 30_000;
+
+const HOLDING = ["a grant", "lost: the ensemble has not confirmed the session in time"];
+const MODELS = [
+  ["locks", lockModel, HOLDING],
+  ["read and write locks", readWriteLockModel, HOLDING],
+  ["permits", permitModel, HOLDING],
+  ["elections", electionModel, HOLDING],
+  ["groups and services", groupModel, ["a comparison"]],
+  ["caches and loops", cacheModel, ["a comparison"]],
+  ["queues", queueModel, ["a known outcome", "an unknown outcome"]],
+  ["counters and update", counterModel, ["a known outcome", "an unknown outcome"]],
+  ["barriers", gateModel, ["a pass"]],
+  ["double barriers", doubleBarrierModel, ["an entry"]],
+] as const;
+
+test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
+  const seen = new Map<string, number>();
+  const seed = SEED * MODELS.length + MODELS.findIndex(([other]) => other === name);
+  const options = { seed, numRuns: RUNS, unbiased: true };
+  let result = await fc.check(recipeProperty(model, seen), { ...options, endOnFailure: true });
+  if (result.failed) {
+    const shrinking = { ...options, path: result.counterexamplePath ?? "", interruptAfterTimeLimit: SHRINK_WITHIN_MS };
+    const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
+    if (shrunk.errorInstance) result = shrunk;
+    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} npx vitest run simulation/recipes -t "^${name}"`;
+    expect.fail(
+      `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\nTo repeat it: ${replay}`,
+    );
+  }
+  if (RUNS >= ENOUGH_RUNS)
+    expect([...seen.keys()]).toEqual(
+      expect.arrayContaining([...expected, "a call has given up", "a session has expired"]),
+    );
+});
