@@ -48,6 +48,8 @@ interface Pending {
   readonly own: boolean;
   /** Connection and server to which it was sent; null while it waits for a connection. */
   sent: { readonly conn: number; readonly server: number } | null;
+  /** Whether its promise was rejected, which a limit does before the reply. */
+  rejected?: true;
   /** Set when the reply has arrived and only its value is missing. */
   fill: ((outcome: { readonly res: Result } | { readonly error: unknown }) => void) | null;
 }
@@ -162,7 +164,10 @@ export class RecordedClient {
     // Registered first, so that the answer is recorded before the application reacts to it.
     promise.then(
       (value) => pending.fill?.({ res: result(value) }),
-      (error: unknown) => pending.fill?.({ error }),
+      (error: unknown) => {
+        pending.rejected = true;
+        pending.fill?.({ error });
+      },
     );
     return promise;
   }
@@ -214,8 +219,12 @@ export class RecordedClient {
     const fill = this.#recorder.reserve();
     const ok = (res: Result): void => fill({ kind: "ok", ...completion, ...answered, res });
     if (pending.own) return ok({});
+    // The caller has given up, so the client has dropped the value.
+    const unknown = (): void => fill({ kind: "info", ...completion, zxid: -1, ...answered, err: "OPERATIONTIMEOUT" });
+    if (pending.rejected) return unknown();
     pending.fill = (outcome) => {
       if ("res" in outcome) ok(outcome.res);
+      else if (!(outcome.error instanceof ZooKeeperError) || outcome.error.code === ErrorCode.OPERATIONTIMEOUT) unknown();
       else fill({ kind: "fail", ...completion, ...answered, ...failure(outcome.error) } as Line);
     };
   }

@@ -1,6 +1,7 @@
 import { connect as connectSocket } from "node:net";
 import { describe, expect, test, vi } from "vitest";
 import { ConnectionLoss, connect, SessionExpired } from "../client/index.ts";
+import { acquireLock, dequeue } from "../client/recipes/index.ts";
 import { TestEnsemble } from "./index.ts";
 
 test("an application connects by the connect string without a port, and time does not pass by itself", async () => {
@@ -157,6 +158,56 @@ test("with ports, clients in other processes are served, and remain connected wh
   expect(await new Promise((resolve) => socket.once("data", (answer) => resolve(String(answer))))).toBe("imok");
   await outside.close();
   expect(await ensemble.tree()).toEqual({});
+});
+
+describe("time", () => {
+  test("passes for a lock that the test waits for, up to its time limit", async (t) => {
+    const ensemble = await TestEnsemble.for(t);
+    const zk = ensemble.connect();
+    await acquireLock(zk, "/lock");
+    const before = ensemble.nowMs;
+    await expect(acquireLock(zk, "/lock", { timeoutMs: 900_000 })).rejects.toMatchObject({ name: "OperationTimeout" });
+    expect(ensemble.nowMs - before).toBe(900_000);
+  });
+
+  test("passes no further than `advance` says, even while a call waits", async (t) => {
+    const ensemble = await TestEnsemble.for(t, { servers: 3 });
+    const zk = ensemble.connect();
+    await zk.connected();
+    ensemble.isolate(zk);
+    zk.exists("/").catch(() => {});
+    const before = ensemble.nowMs;
+    await ensemble.advance("1 s");
+    await ensemble.tree();
+    expect(ensemble.nowMs - before).toBe(1000);
+  });
+
+  test.for(["manual", "stopped"])("stands still for a recipe if the clock is %s", async (kind, t) => {
+    const ensemble = await TestEnsemble.for(t, kind === "manual" ? { clock: "manual" } : {});
+    void dequeue(ensemble.connect(), "/queue");
+    await ensemble.advance(0);
+    if (kind === "stopped") await ensemble.stop();
+    const before = ensemble.nowMs;
+    await new Promise((resolve) => setTimeout(resolve, 250));
+    expect(ensemble.nowMs).toBe(before);
+  });
+});
+
+test.for([1, 2, 3])("`ready` waits for a leader of the majority when server %i is cut off or paused", async (id, t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3 });
+  ensemble.partition(
+    [id],
+    [1, 2, 3].filter((other) => other !== id),
+  );
+  await ensemble.ready();
+  expect(ensemble.leader).not.toBe(id);
+  await ensemble.advance("30 s");
+  await ensemble.ready();
+  ensemble.heal();
+  await ensemble.ready();
+  ensemble.pause(id);
+  await ensemble.ready();
+  expect(ensemble.leader).not.toBe(id);
 });
 
 test("wrong arguments are reported in one sentence", async (t) => {

@@ -233,7 +233,7 @@ for (const { kind, installed, what } of KINDS) {
       const lease = await acquireLock(clients[0]!, "/locks/one");
       const impatient = acquireLock(clients[1]!, "/locks/one", { timeoutMs: 100 });
       await expect(impatient).rejects.toMatchObject({ name: "OperationTimeout" });
-      expect(await zk.getChildren("/locks/one")).toHaveLength(1);
+      await expect.poll(() => zk.getChildren("/locks/one")).toHaveLength(2);
       const next = acquireLock(clients[1]!, "/locks/one");
       // The lock is released when its holder's session ends, even without a call of `release`.
       await clients[0]!.close();

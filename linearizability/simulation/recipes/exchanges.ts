@@ -170,6 +170,7 @@ export function gateModel(stage: Stage): RecipeModel {
     intrude: (zk, choice) => zk.setData(PATH, `${choice}`),
     finish: () =>
       stage.eventually("Progress", async () => {
+        opens++;
         await stage.witness((zk) => zk.deleteAll(PATH));
         return passing === 0 ? null : `${passing} clients wait at an open barrier.`;
       }),

@@ -229,7 +229,7 @@ export class Client extends EventEmitter {
       const parent = found[at];
       if (parent === undefined) return callback(null, found);
       this.getChildren(parent, (error, names) => {
-        if (error) return (callback as AnyCallback)(error);
+        if (error) return callback(error, undefined as never);
         for (const name of names) found.push(childPath(parent, name));
         next(at + 1);
       });
@@ -364,6 +364,11 @@ export class Client extends EventEmitter {
   ): void {
     validate(path, callback);
     const zk = this.#client();
+    // Once the old client has reported the end of its connection, it no longer says why.
+    if (zk.ended.aborted && this.#state === State.DISCONNECTED)
+      return soon(() =>
+        callback(Object.assign(Exception.create(Exception.CONNECTION_LOSS), { cause: zk.ended.reason })),
+      );
     operation(zk).then(
       (value) => soon(() => callback(null, ...(results(value) as never[]))),
       (error: unknown) => {

@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
 import {
   ConnectionLoss,
+  CREATOR_ALL_ACL,
+  connect,
   OperationTimeout,
   type RequestDiagnostics,
   SessionExpired,
@@ -156,4 +158,134 @@ test("several reads are executed at the same moment, and getConfig returns the c
     { type: "error", error: { name: "NoNode" } },
   ]);
   expect(String((await zk.getConfig()).data)).toMatch(/^server\.1=.*version=/s);
+});
+
+test("a client that is cut off gives its session up after 4/3 of the timeout, and begins a new one", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3 });
+  const zk = ensemble.connect({ sessionTimeoutMs: 6000 });
+  const states: string[] = [];
+  zk.onState((state) => states.push(state));
+  await zk.addAuth("digest", "ann:secret");
+  await zk.create("/own", "1", { acl: CREATOR_ALL_ACL });
+  const first = zk.sessionId;
+  ensemble.isolate(zk);
+  await ensemble.advance(7999);
+  expect(states).toEqual(["SyncConnected", "Disconnected"]);
+  const patient = zk.with({ retry: true });
+  const [read, write] = [patient.get("/own"), patient.setData("/own", "2").catch((error) => error)];
+  await ensemble.advance(1);
+  expect(states.at(-1)).toBe("Expired");
+  expect(await write).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
+  ensemble.heal();
+  expect((await read).value).toBe("1");
+  expect([zk.sessionId === first, zk.ended.aborted]).toEqual([false, false]);
+});
+
+test("a write that has reached its limit is never sent, and those that wait keep their order", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
+  const zk = ensemble.connect();
+  await zk.connected();
+  const stop = new AbortController();
+  const aborted = zk.with({ signal: stop.signal }).setData("/a", "aborted in the same turn");
+  stop.abort(new Error("enough"));
+  await expect(aborted).rejects.toThrow("enough");
+  ensemble.kill(1);
+  await ensemble.advance(0);
+  const first = zk.with({ retry: true }).setData("/a", "first");
+  const old = zk.with({ retry: true, timeoutMs: 2500 }).setData("/a", "old");
+  const last = zk.with({ retry: true }).setData("/a", "last");
+  await expect(old).rejects.toMatchObject({ name: "OperationTimeout", path: "/a", outcomeUnknown: false });
+  ensemble.restart(1);
+  expect([(await first).version, (await last).version, (await zk.get("/a")).value]).toEqual([1, 2, "last"]);
+});
+
+test("a write that was sent says that its outcome is unknown", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
+  const zk = ensemble.connect();
+  await zk.connected();
+  ensemble.slowDisk(1, "1 s");
+  const stop = new AbortController();
+  const aborted = zk
+    .with({ signal: stop.signal })
+    .setData("/a", "1")
+    .catch((error) => error);
+  const late = await zk
+    .with({ timeoutMs: 10 })
+    .transaction()
+    .delete("/a")
+    .commit()
+    .catch((error) => error);
+  stop.abort("enough");
+  expect(late).toMatchObject({ message: "Timed out after 10 ms for /a; the write may have taken effect" });
+  expect(await aborted).toMatchObject({ name: "WriteAborted", outcomeUnknown: true, cause: "enough" });
+});
+
+test("a linearizable read sees what another server has acknowledged", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/a": "old" } });
+  const [leader, follower] = [ensemble.leader!, (ensemble.leader! % 3) + 1];
+  const [writer, reader] = [leader, follower].map((id) => connect(ensemble.connectString.split(",")[id - 1]!));
+  await reader!.sync("/");
+  ensemble.partition(
+    [follower],
+    [1, 2, 3].filter((id) => id !== follower),
+  );
+  await writer!.setData("/a", "new");
+  expect((await reader!.get("/a")).value).toBe("old");
+  const read = reader!.with({ linearizable: true, retry: true }).get("/a");
+  await ensemble.advance(100);
+  ensemble.heal();
+  expect((await read).value).toBe("new");
+});
+
+test("connected() says why it does not connect", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 2 });
+  ensemble.kill(1);
+  ensemble.pause(2);
+  const error = await ensemble
+    .connect()
+    .connected()
+    .catch((it) => it);
+  expect(error.message).toMatch(/^Timed out after 30000 ms without a connection \(.*s1[^;]*refused/i);
+  expect(error.message).toMatch(/s2[^;]*no answer/);
+  expect(() => ensemble.connect({ timeoutMs: 1 } as object)).toThrow("connect takes sessionTimeoutMs");
+});
+
+test("errors have the caller in their stack, and keep their place among replies and events", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
+  const zk = ensemble.connect();
+  const calls = [
+    () => zk.getData("/missing"),
+    () => zk.with({ retry: true, timeoutMs: 1000 }).delete("/missing"),
+    () => zk.transaction().check("/a", 0).delete("/missing").commit(),
+    () => zk.get("/missing", { as: "json" }),
+  ];
+  async function theCaller(call: () => Promise<unknown>): Promise<void> {
+    await call();
+  }
+  for (const call of calls)
+    await expect(theCaller(call)).rejects.toMatchObject({
+      path: "/missing",
+      stack: expect.stringContaining("theCaller"),
+    });
+  const order: string[] = [];
+  await Promise.all([
+    zk.getData("/missing").catch(() => order.push("error")),
+    zk
+      .with({ retry: true })
+      .getData("/a", () => order.push("event"))
+      .then(() => order.push("read")),
+    zk.setData("/a", "1").then(() => order.push("write")),
+  ]);
+  expect(order).toEqual(["error", "read", "event", "write"]);
+});
+
+test("a watch that is being set survives the removal of another on its path", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
+  const zk = ensemble.connect();
+  const heard: string[] = [];
+  const old = () => {};
+  await zk.getData("/a", old);
+  await Promise.all([zk.getData("/a", ({ type }) => heard.push(type)), zk.removeWatches("/a", "any", old)]);
+  await zk.setData("/a", "1");
+  expect(heard).toEqual(["NodeDataChanged"]);
 });

@@ -1,7 +1,8 @@
 /** Recipes against production's servers in memory, with faults at critical moments. */
 import { describe, expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
-import { ClientClosed, OperationTimeout, type ZooKeeper } from "../index.ts";
+import { areCollected } from "../../testing/support/are-collected.ts";
+import { ClientClosed, LeaseLost, OperationTimeout, type ZooKeeper } from "../index.ts";
 import {
   acquireLock,
   acquireLocks,
@@ -13,8 +14,10 @@ import {
   currentLeader,
   dequeue,
   enqueue,
+  ensurePath,
   enterBarrier,
   findServices,
+  followGroup,
   followNode,
   followServices,
   groupMembers,
@@ -25,6 +28,8 @@ import {
   passBarrier,
   registerService,
   TreeCache,
+  tryLock,
+  withLock,
 } from "./index.ts";
 
 /** The state of a promise now, without advancing the clock. */
@@ -36,22 +41,65 @@ async function settled<T>(ensemble: TestEnsemble, promise: Promise<T>): Promise<
 const ensembleOf = (t: Parameters<typeof TestEnsemble.for>[0]) => TestEnsemble.for(t, { servers: 3 });
 
 describe("locks", () => {
-  test("a disconnected holder loses the lock with its session, and the next one gets a larger fence", async (t) => {
+  test("a holder that is cut off stops by its own clock, before the next one gets a larger fence", async (t) => {
     const ensemble = await ensembleOf(t);
     const [one, two] = [ensemble.connect(), ensemble.connect()];
     const held = await acquireLock(one, "/locks/a");
     const next = acquireLock(two, "/locks/a");
+    await ensemble.advance("1 min");
     ensemble.isolate(one);
-    await ensemble.advance("20 s");
-    expect(await settled(ensemble, next)).toBe("waits");
-    await ensemble.advance("12 s");
-    const lease = await next;
-    expect(lease.fence).toBeGreaterThan(held.fence);
-    // The client cannot know yet that it lost the lock; the fence covers this case.
+    await ensemble.advance("11 s");
     expect(held.lost.aborted).toBe(false);
+    await ensemble.advance("7 s");
+    expect(held.lost.reason).toMatchObject({ name: "LeaseLost", path: "/locks/a" });
+    expect(await settled(ensemble, next)).toBe("waits");
+    expect((await next).fence).toBeGreaterThan(held.fence);
+  });
+
+  test("a holder keeps the lock through a short outage, and loses it with its node", async (t) => {
+    const ensemble = await ensembleOf(t);
+    const [zk, operator] = [ensemble.connect(), ensemble.connect()];
+    const lease = await acquireLock(zk, "/lock");
+    await ensemble.drop(zk);
+    ensemble.isolate(zk);
+    await ensemble.advance("10 s");
+    expect(lease.state).toBe("suspended");
     ensemble.heal();
-    await one.connected().catch(() => {});
-    expect(held.lost.aborted).toBe(true);
+    await ensemble.advance("1 min");
+    expect(lease.state).toBe("holding");
+    const [node] = await operator.getChildren("/lock");
+    await operator.setData(`/lock/${node}`, "uses up the watch");
+    await ensemble.advance(0);
+    await operator.delete(`/lock/${node}`);
+    await ensemble.advance(0);
+    expect(lease.lost.reason.message).toBe("Lost /lock: its node was deleted");
+    expect(await operator.getChildren("/lock")).toEqual([]);
+  });
+
+  test("withLock reports a loss, and tryLock does not wait", async (t) => {
+    const ensemble = await ensembleOf(t);
+    const [one, two] = [ensemble.connect(), ensemble.connect()];
+    expect(await withLock(one, "/lock", () => tryLock(two, "/lock"))).toBeNull();
+    await expect(withLock(one, "/lock", () => ensemble.expire(one))).rejects.toBeInstanceOf(LeaseLost);
+    await expect(withLock(one, "/lock", () => Promise.reject(new Error("own")))).rejects.toThrow("own");
+    expect(await tryLock(two, "/lock")).toMatchObject({ state: "holding" });
+  });
+
+  test("released locks leave nothing, neither in the client nor, after a minute, in the tree", async (t) => {
+    const ensemble = await TestEnsemble.for(t);
+    const zk = ensemble.connect();
+    const { signal } = new AbortController();
+    const use = async (index: number) => {
+      const lease = await acquireLock(zk, `/locks/${index}`, { signal, timeoutMs: 60_000 });
+      await acquireLock(zk, `/locks/${index}`, { signal, timeoutMs: 1 }).catch(() => {});
+      await lease.release();
+      return new WeakRef(lease.lost);
+    };
+    const references = await Promise.all(Array.from({ length: 50 }, (_, index) => use(index)));
+    await ensemble.advance("3 min");
+    // The engine may still refer to the last one.
+    expect((await areCollected(references)).filter((is) => !is).length).toBeLessThan(2);
+    expect(await ensemble.tree()).toEqual({});
   });
 
   test("if the connection is lost while a lock is requested, there is only one place in the queue", async (t) => {
@@ -61,7 +109,7 @@ describe("locks", () => {
     const asked = acquireLock(one, "/locks/a");
     for (let i = 0; i < 3; i++) await ensemble.drop(one).catch(() => {});
     const lease = await asked;
-    expect(await two.getChildren("/locks/a")).toHaveLength(1);
+    expect(await two.getChildren("/locks/a")).toHaveLength(2);
     await lease.release();
     expect(await two.getChildren("/locks/a")).toEqual([]);
   });
@@ -87,8 +135,9 @@ describe("locks", () => {
     expect(await settled(ensemble, impatient)).toBe("waits");
     await ensemble.advance("5 s");
     expect(await impatient).toBeInstanceOf(OperationTimeout);
+    await ensemble.advance(0);
     expect(await one.getChildren("/locks/a")).toEqual([]);
-    expect(await one.getChildren("/locks/b")).toHaveLength(1);
+    expect(await one.getChildren("/locks/b")).toHaveLength(2);
     await held.release();
     const { leases } = await acquireLocks(two, ["/locks/b", "/locks/a"]);
     expect([...leases.keys()]).toEqual(["/locks/a", "/locks/b"]);
@@ -201,7 +250,7 @@ test("a node is followed through creation, change and deletion", async (t) => {
   expect(await next()).toBeNull();
 });
 
-test("services can be found, are registered again if somebody deletes them, and are removed with their session", async (t) => {
+test("services can be found, are registered again after a deletion and in a new session, and end with their client", async (t) => {
   const ensemble = await ensembleOf(t);
   const [server, client] = [ensemble.connect(), ensemble.connect()];
   const web = await registerService(server, "/services", { name: "web", address: "10.0.0.1", port: 80 });
@@ -211,6 +260,10 @@ test("services can be found, are registered again if somebody deletes them, and 
   await ensemble.advance(0);
   expect(await findServices(client, "/services", "web")).toHaveLength(1);
   await ensemble.expire(server);
+  await ensemble.advance(0);
+  expect((await client.exists(`/services/web/${web.instance.id}`))?.ephemeralOwner).toBe(server.sessionId);
+  expect(web.lost.aborted).toBe(false);
+  await server.close();
   expect(await findServices(client, "/services", "web")).toEqual([]);
   expect(web.lost.aborted).toBe(true);
 });
@@ -228,6 +281,87 @@ test("a group's members are those whose sessions live", async (t) => {
   );
   await second.release();
   expect([...(await groupMembers(one, "/group")).keys()]).toEqual(["one"]);
+});
+
+test("a member waits for the node of a crashed predecessor, and never takes the name of a living one", async (t) => {
+  const ensemble = await ensembleOf(t);
+  const [one, two] = [ensemble.connect(), ensemble.connect()];
+  await joinGroup(one, "/group", "name", "one");
+  await expect(joinGroup(two, "/group", "name", "two")).rejects.toThrow(
+    "/group/name exists and belongs to the session",
+  );
+  expect((await two.exists("/group"))?.cversion).toBe(1);
+  ensemble.isolate(one);
+  await joinGroup(two, "/group", "name", "two");
+  ensemble.heal();
+  await ensemble.advance("1 min");
+  expect(await ensemble.tree("/group")).toEqual({ "/group": null, "/group/name": "two" });
+});
+
+test("300 members that join one by one cost a follower little more than 300 requests", async (t) => {
+  const ensemble = await TestEnsemble.for(t);
+  let requests = 0;
+  const [zk, members] = [ensemble.connect({ observer: { requested: () => requests++ } }), ensemble.connect()];
+  const groups = followGroup(zk, "/group");
+  await groups.next();
+  for (let count = 1; count <= 300; count++) {
+    await joinGroup(members, "/group", `member-${count}`);
+    expect((await groups.next()).value.size).toBe(count);
+  }
+  expect(requests).toBeLessThan(310);
+});
+
+test("a loop that begins while another on its path ends stays current, and all end with the client", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "0" } });
+  const zk = ensemble.connect();
+  const stop = new AbortController();
+  await followNode(zk, "/a", { signal: stop.signal }).next();
+  const loop = followNode(zk, "/a");
+  const first = loop.next();
+  stop.abort();
+  expect((await first).value.value).toBe("0");
+  await zk.setData("/a", "1");
+  expect((await loop.next()).value.value).toBe("1");
+  const cache = await TreeCache.of(zk, "/a");
+  const ends = [loop.next(), cache.changes().next()];
+  await zk.close();
+  for (const end of [...ends, cache.changes().next()]) expect(await end).toMatchObject({ done: true });
+});
+
+test("without a connection, every call ends on time, and none has an effect later", async (t) => {
+  const ensemble = await ensembleOf(t);
+  const zk = ensemble.connect();
+  const [lease, member] = [await acquireLock(zk, "/held"), await joinGroup(zk, "/joined", "a")];
+  await ensemble.drop(zk);
+  ensemble.isolate(zk);
+  const [before, limits] = [ensemble.nowMs, { timeoutMs: 2500 }];
+  await Promise.all([lease.release(), member.release()]);
+  const outcomes = await Promise.allSettled([
+    ...[acquireLock, acquireReadLock, tryLock, closeBarrier, openBarrier, passBarrier].map((it) =>
+      it(zk, "/a", limits),
+    ),
+    ...[dequeue, ensurePath, currentLeader, groupMembers, TreeCache.of].map((it) => it(zk, "/b", limits)),
+    ...[acquirePermit, enterBarrier].map((it) => it(zk, "/c", 1, limits)),
+    ...[lead, enqueue].map((it) => it(zk, "/d", "data", limits)),
+    acquireLocks(zk, ["/e"], limits),
+    registerService(zk, "/f", { name: "web", address: "a" }, limits),
+    new Counter(zk, "/g").add(1, limits),
+  ]);
+  expect(ensemble.nowMs - before).toBe(2500);
+  for (const outcome of outcomes)
+    expect(outcome).toMatchObject({ reason: { name: "OperationTimeout", outcomeUnknown: false } });
+  ensemble.heal();
+  await ensemble.advance("20 s");
+  expect(await ensemble.tree()).toEqual({ "/held": null, "/joined": null });
+});
+
+test("an item whose removal is under way when the consumer gives up is put back", async (t) => {
+  const ensemble = await TestEnsemble.for(t);
+  const zk = ensemble.connect();
+  await enqueue(zk, "/q", "a");
+  ensemble.slowDisk(1, "1 s");
+  await expect(dequeue(zk, "/q", { timeoutMs: 100 })).rejects.toMatchObject({ outcomeUnknown: true });
+  expect(String(await dequeue(zk, "/q"))).toBe("a");
 });
 
 test("work continues in a new session when the old one has expired", async (t) => {

@@ -1,0 +1,26 @@
+/** A proxy between one client and one server. */
+import { Link } from "../../linearizability/cluster/network/link.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { Random } from "../../src/testing/random.ts";
+
+/** Each fault returns the function that ends it. @param server `127.0.0.1:port` */
+export async function openProxy(server: string) {
+  const [listenPort] = await freePorts(1);
+  const targetPort = Number(server.split(":")[1]);
+  const link = new Link({ from: 0, to: 1, kind: "client", listenPort: listenPort!, targetPort, random: new Random(1) });
+  await link.listen();
+  return {
+    link,
+    address: link.address,
+    cut(): () => void {
+      const heal = link.forth.disturb({ refuse: true });
+      link.reset();
+      return heal;
+    },
+    mute(): () => void {
+      const lifts = [link.forth, link.back].map((wire) => wire.disturb({ hold: true }));
+      return () => lifts.forEach((lift) => void lift());
+    },
+    [Symbol.asyncDispose]: () => link.close(),
+  };
+}
