@@ -13,8 +13,10 @@ const SYSTEM = [
   "scripts/conventions/*.test.ts",
   "scripts/diagrams/fonts.test.ts",
 ];
-/** `npm run check -- deployments` builds the image for these. */
-const ONLY_IN_CHECK = process.env["DEPLOYMENTS"] === undefined ? ["test/deployments/**"] : [];
+/** `npm run check` builds the image for the deployments, and installs other people's tools for the consumers. */
+const ONLY_IN_CHECK = ["deployments", "consumers"].flatMap((name) =>
+  process.env[name.toUpperCase()] === undefined ? `test/${name}/**` : [],
+);
 /** Searches, simulations and whatever else is generated from models and charts. */
 const MODELS = [
   "model-tests/**/*.test.ts",

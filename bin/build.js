@@ -82,7 +82,7 @@ function run(...script) {
 function removeStaleOutput() {
   for (const folder of COMPILED) {
     for (const file of readdirSync(join(BUILD, folder), { recursive: true })) {
-      const stem = /^(.*)\.(js|js\.map|d\.ts)$/.exec(file)?.[1];
+      const stem = /^(.*)\.(c?js|js\.map|d\.c?ts)$/.exec(file)?.[1];
       if (stem === undefined) continue;
       const source = join(ROOT, folder, stem);
       if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) rmSync(join(BUILD, folder, file));

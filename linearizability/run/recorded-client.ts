@@ -46,6 +46,7 @@ interface Pending {
   readonly id: number;
   /** Whether it was sent by the client library itself, so that no caller waits for it. */
   readonly own: boolean;
+  readonly call: Call | null;
   /** Connection and server to which it was sent; null while it waits for a connection. */
   sent: { readonly conn: number; readonly server: number } | null;
   /** Whether its promise was rejected, which a limit does before the reply. */
@@ -88,6 +89,8 @@ export class RecordedClient {
   /** By xid. The setWatches requests of the client library share one xid and are answered in order. */
   readonly #pending = new Map<number, Pending[]>();
   #call: Call | null = null;
+  /** The call whose request has just failed, which the client may now make again. */
+  #failed: Call | null = null;
   #server = 0;
   #vanished = false;
   /** The invalid answer that the client has just reported, if any. */
@@ -158,15 +161,14 @@ export class RecordedClient {
     } finally {
       this.#call = outer;
     }
-    const { pending } = current;
     // The client refused the call without sending a request.
-    if (pending === null) return promise;
+    if (current.pending === null) return promise;
     // Registered first, so that the answer is recorded before the application reacts to it.
     promise.then(
-      (value) => pending.fill?.({ res: result(value) }),
+      (value) => current.pending?.fill?.({ res: result(value) }),
       (error: unknown) => {
-        pending.rejected = true;
-        pending.fill?.({ error });
+        current.pending!.rejected = true;
+        current.pending!.fill?.({ error });
       },
     );
     return promise;
@@ -176,16 +178,17 @@ export class RecordedClient {
 
   #requested({ xid, op, sessionId, generation, server }: RequestInfo): void {
     if (this.#vanished) return;
-    const call = this.#call;
+    const call = this.#call ?? this.#failed;
+    this.#failed = null;
     const own = OWN_OPERATIONS.get(op);
     const name = own ?? call?.op;
     if (name === undefined) throw new Error(`A request with opcode ${op} that nobody called`);
     const id = this.#recorder.nextId();
     const args = own === "setWatches" ? { relativeZxid: this.zk.lastZxid } : own === undefined ? call!.args : {};
-    const t = own === undefined ? call!.t : this.#recorder.now();
+    const t = own === undefined && call!.pending === null ? call!.t : this.#recorder.now();
     const serving = own !== undefined || this.zk.state === "connected";
     const sent = serving ? { conn: generation, server: this.#serverOf(server) } : null;
-    const pending: Pending = { id, own: own !== undefined, sent, fill: null };
+    const pending: Pending = { id, own: own !== undefined, call, sent, fill: null };
     const waiting = this.#pending.get(xid);
     if (waiting === undefined) this.#pending.set(xid, [pending]);
     else waiting.push(pending);
@@ -204,6 +207,7 @@ export class RecordedClient {
     const answered = this.#where({ sessionId, generation, server });
     const completion = { t: this.#recorder.now(), id, xid, zxid };
     if (zxid < 0) {
+      this.#failed = pending.call;
       // There is no reply. A request that was never sent did not take effect; for all others this is unknown.
       // OPERATIONTIMEOUT: it was withdrawn before the end of the turn.
       const sent = err === ErrorCode.OPERATIONTIMEOUT ? null : pending.sent;
@@ -224,7 +228,8 @@ export class RecordedClient {
     if (pending.rejected) return unknown();
     pending.fill = (outcome) => {
       if ("res" in outcome) ok(outcome.res);
-      else if (!(outcome.error instanceof ZooKeeperError) || outcome.error.code === ErrorCode.OPERATIONTIMEOUT) unknown();
+      else if (!(outcome.error instanceof ZooKeeperError) || outcome.error.code === ErrorCode.OPERATIONTIMEOUT)
+        unknown();
       else fill({ kind: "fail", ...completion, ...answered, ...failure(outcome.error) } as Line);
     };
   }
@@ -249,7 +254,7 @@ export class RecordedClient {
     this.#recorder.write({ ...line, timeoutMs, lastZxidSeen });
     // All waiting requests are sent now.
     for (const waiting of this.#pending.values())
-      for (const pending of waiting) pending.sent = { conn: where.conn, server: where.server };
+      for (const pending of waiting) pending.sent ??= { conn: where.conn, server: where.server };
   }
 
   #where({ sessionId, generation, server }: ConnectionInfo): Where {

@@ -23,6 +23,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
   oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
   kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,
+  consumers: `CONSUMERS=1 ${TEST} test/consumers`,
   differential: `DIFFERENTIAL_SCRIPTS=300 ${TEST} test/differential/random`,
   parity: `PARITY_RUNS=100 ${TEST} model-tests/conformance/parity`,
   replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/conformance/replay/replay`,

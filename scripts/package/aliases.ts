@@ -1,21 +1,40 @@
 /**
- * Creates two small packages that replace other clients. A project installs them under the original name, for example
- * with `npm install node-zookeeper-client@npm:zoetrope-node-zookeeper-client`, and needs no change in its code.
+ * Creates two small packages that replace other clients. A project installs them under the original name
+ * (docs/guide/from-another-client.md), and needs no change in its code.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
+const NAMES = ["createClient", "ACL", "CreateMode", "Event", "Exception", "Id", "Permission", "State"];
+
+/** CommonJS, like the originals. Node finds the names that a module may import from them only in assignments. */
 const ALIASES = {
-  "node-zookeeper-client": 'module.exports = require("zoetrope/compat/node-zookeeper-client");\n',
+  "node-zookeeper-client": {
+    code: [
+      'const client = require("zoetrope/compat/node-zookeeper-client");',
+      ...NAMES.map((name) => `exports.${name} = client.${name};`),
+    ],
+    types: [
+      `export { ${NAMES.join(", ")} } from "zoetrope/compat/node-zookeeper-client";`,
+      'export type { Client, Option, Stat, Transaction } from "zoetrope/compat/node-zookeeper-client";',
+    ],
+  },
   // The original module exports the class itself.
-  zookeeper: 'module.exports = require("zoetrope/compat/zookeeper").default;\n',
-} as const;
+  zookeeper: {
+    code: [
+      'const client = require("zoetrope/compat/zookeeper").default;',
+      "module.exports = client;",
+      ...["constants", "Promise", "ZooKeeper"].map((name) => `module.exports.${name} = client.${name};`),
+    ],
+    types: ['import client = require("zoetrope/compat/zookeeper");', "export = client.default;"],
+  },
+};
 
 /** @param dependency version or location of the main package */
 export function writeAliases(output: string, dependency?: string): void {
   const { version, license, engines } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
-  for (const [name, source] of Object.entries(ALIASES)) {
+  for (const [name, { code, types }] of Object.entries(ALIASES)) {
     const directory = join(output, name);
     mkdirSync(directory, { recursive: true });
     const manifest = {
@@ -24,10 +43,13 @@ export function writeAliases(output: string, dependency?: string): void {
       description: `The API of ${name}, on the client of zoetrope.`,
       license,
       engines,
+      type: "commonjs",
       main: "index.js",
+      types: "index.d.ts",
       dependencies: { zoetrope: dependency ?? version },
     };
     writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-    writeFileSync(join(directory, "index.js"), source);
+    writeFileSync(join(directory, "index.js"), `${code.join("\n")}\n`);
+    writeFileSync(join(directory, "index.d.ts"), `${types.join("\n")}\n`);
   }
 }

@@ -20,7 +20,7 @@ export interface Limits extends WaitOptions {
   readonly linearizable?: boolean | undefined;
 }
 
-/** What a limit needs of its client. @internal */
+/** What a limit needs of its client. */
 export interface LimitedClient {
   readonly ended: AbortSignal;
   readonly core: {
@@ -35,7 +35,7 @@ export interface LimitedClient {
 const OVER = Symbol("over");
 const CANCELLED = new Error("The work was cancelled.");
 
-/** It has a timer and listens to its signal only while somebody listens to it, so it needs no cleaning up. @internal */
+/** It has a timer and listens to its signal only while somebody listens to it, so it needs no cleaning up. */
 export class Limit {
   readonly retry: boolean;
   readonly linearizable: boolean;

@@ -36,7 +36,7 @@ export interface ReplyInfo extends RequestInfo {
 /**
  * Called synchronously, in the order of the protocol, before the promise or the watcher is notified. The connection
  * info is that of the present moment: a request made while disconnected has the generation before the one that will
- * serve it.
+ * serve it. A call with `retry` is a new request after each failure.
  */
 export interface ClientObserver {
   readonly requested?: ((request: RequestInfo) => void) | undefined;

@@ -2,45 +2,56 @@
  * Executes the code in docs/guide and compares its output with the comments. Each TypeScript block is a separate
  * module; `127.0.0.1:2181` is an in-memory ensemble.
  */
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { inspect } from "node:util";
 import { execa } from "execa";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { curl, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { entries } from "../../scripts/package/commonjs.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { blocksOf, GUIDE } from "./blocks.ts";
 
 const ROOT = inCheckout(".");
-const GUIDE = join(ROOT, "docs", "guide");
 /** Inside of the repository, so that imports are resolved. */
 const EXTRACTED = join(ROOT, "build", `guide-${process.pid}`);
 
 afterAll(() => rmSync(EXTRACTED, { recursive: true, force: true }));
 
-const blocksOf = (page: string, language: string): string[] =>
-  [...readFileSync(join(GUIDE, page), "utf8").matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, "gms"))].map(
-    (match) => match[1] as string,
-  );
-
 /** Expected output, from `console.log(…); // output`. */
 const promised = (source: string): string[] =>
   [...source.matchAll(/console\.log\(.*\)\)?;? \/\/ (.+)$/gm)].map((match) => match[1] as string);
 
-/** Blocks with tests are examples and are not executed. */
-const runnable = (page: string): string[] => blocksOf(page, "ts").filter((source) => !source.includes('from "vitest"'));
+/** Blocks with tests are executed by their test runners, in test/consumers. */
+const runnable = (page: string): string[] =>
+  blocksOf(page, "ts").filter((source) => !/from "(vitest|@jest\/globals)"/.test(source));
 const pages = readdirSync(GUIDE).filter((file) => file.endsWith(".md") && runnable(file).length > 0);
+
+test("every example compiles in strict TypeScript", async () => {
+  mkdirSync(EXTRACTED, { recursive: true });
+  const files = ["../../README.md", ...readdirSync(GUIDE)].flatMap((page) =>
+    blocksOf(page, "ts").flatMap((source, index) => {
+      const file = `compiled-${basename(page)}-${index + 1}.ts`;
+      writeFileSync(join(EXTRACTED, file), source);
+      // Jest compiles its own, in test/consumers.
+      return source.includes("@jest/globals") ? [] : file;
+    }),
+  );
+  const sources = Object.entries(entries()).map(([name, file]) => [
+    `zoetrope${name.slice(1)}`,
+    [inCheckout(file.replace(/build\/(.*)\.js/, "$1.ts"))],
+  ]);
+  const compilerOptions = { paths: Object.fromEntries(sources), noUnusedLocals: false, noUnusedParameters: false };
+  writeFileSync(
+    join(EXTRACTED, "tsconfig.json"),
+    JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, files, include: [] }),
+  );
+  const { all } = await execa("tsc", ["-p", EXTRACTED], { preferLocal: true, reject: false, all: true });
+  expect(all).toBe("");
+});
 
 describe.each(pages)("%s", (page) => {
   const blocks = runnable(page);

@@ -6,6 +6,7 @@ import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { modulesOf, writeClientPackage } from "../../scripts/package/client.ts";
+import { entries } from "../../scripts/package/commonjs.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const ROOT = inCheckout(".");
@@ -14,7 +15,6 @@ const project = join(place, "project");
 const installed = join(project, "node_modules", "zoetrope");
 const manifest = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
   readonly dependencies: Readonly<Record<string, string>>;
-  readonly exports: Readonly<Record<string, { readonly default: string }>>;
 };
 
 async function pack(folder: string): Promise<string> {
@@ -48,7 +48,7 @@ const run = async (file: string, source: string, { cwd = project, flags = [] as 
   return stdout;
 };
 
-const EXPORTED = Object.keys(manifest.exports).filter((name) => !name.endsWith(".json"));
+const EXPORTED = Object.keys(entries());
 
 test("every export can be imported, and required, without a warning", async () => {
   const names = EXPORTED.map((name) => `zoetrope${name.slice(1)}`);
@@ -87,6 +87,26 @@ test("programs for the older clients work with their package names", async () =>
     const ZooKeeper = require("zookeeper");
     console.log(typeof createClient, CreateMode.EPHEMERAL, new ZooKeeper("a:1").state, ZooKeeper.ZOO_EPHEMERAL);`;
   expect(await run("older.cjs", source)).toBe("function 1 0 1");
+  const named = `import zookeeper, { createClient, State } from "node-zookeeper-client"; import { constants } from "zookeeper";
+    console.log(createClient === zookeeper.createClient, State.EXPIRED.code, constants.ZOO_EPHEMERAL);`;
+  expect(await run("older.mjs", named)).toBe("true -122 1");
+});
+
+test("a process that imports and requires the package has one copy of it", async () => {
+  const source = 'import("zoetrope").then(({ connect }) => console.log(connect === require("zoetrope").connect));';
+  expect(await run("both.cjs", source)).toBe("true");
+});
+
+test("a process ends by itself if its ensemble is stopped, or forgotten, while recipes wait", async () => {
+  const source = `import { acquireLock, dequeue } from "zoetrope/recipes"; import { TestEnsemble } from "zoetrope/testing";
+    for (const stops of [true, false]) {
+      const ensemble = await TestEnsemble.start();
+      const zk = ensemble.connect();
+      await acquireLock(zk, "/lock");
+      for (const recipe of [acquireLock, dequeue]) void recipe(zk, "/lock");
+      if (stops) await ensemble.stop();
+    }`;
+  await run("ends.mjs", source);
 });
 
 test("the types are valid in strict TypeScript", async () => {
@@ -133,10 +153,7 @@ test("the command runs", async () => {
 });
 
 test("it has the modules that its exports and its command import, and no others", async () => {
-  const needed = await modulesOf([
-    "./build/src/cli/main.js",
-    ...EXPORTED.map((name) => manifest.exports[name]!.default),
-  ]);
+  const needed = await modulesOf(["./build/src/cli/main.js", ...Object.values(entries())]);
   const modules = shipped().flatMap((file) => (file.endsWith(".js") ? `build/${file}` : []));
   expect(modules.sort()).toEqual(needed.sort());
 });
@@ -182,4 +199,18 @@ test("the client package works alone, has no server, and has at most 300 KB of c
   const source = `import { connect } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
+
+  // An application uses this package, and its tests the ensemble of the other.
+  cpSync(join(cwd, "node_modules", "zoetrope-client"), join(project, "node_modules", "zoetrope-client"), {
+    recursive: true,
+  });
+  const together = `import { connect, NoNode } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
+    import { TestEnsemble } from "zoetrope/testing";
+    const ensemble = await TestEnsemble.start();
+    const zk = connect(ensemble.connectString);
+    const { lost } = await acquireLock(zk, "/a/lock");
+    await ensemble.expire(zk);
+    await acquireLock(ensemble.connect(), "/b/lock");
+    console.log(lost.aborted, await ensemble.connect().getData("/c").catch((error) => error instanceof NoNode));`;
+  expect(await run("together.mjs", together)).toBe("true true");
 });

@@ -28,6 +28,8 @@ import { framesByXid, Request, RequestQueue } from "./request.ts";
 
 /** Requests are collected in slabs of this size, so that those of one turn are sent with one write. */
 const SLAB_BYTES = 64 * 1024;
+/** Length, xid and opcode. */
+const HEADER_BYTES = 12;
 const MAX_XID = 2 ** 31 - 1;
 /** A read that has lost so many connections may be the reason for that, for example by the size of its reply. */
 const MOST_ATTEMPTS = 20;
@@ -161,14 +163,10 @@ export class RequestStream {
         attempts: 0,
       };
     }
-    this.#enqueue(request);
-    this.#observeRequest(request);
-  }
-
-  #enqueue(request: Request): void {
     request.batch = this.#batch;
     this.#queue.push(request);
     if (request.limited !== null) this.#limited.push(request);
+    this.#observeRequest(request);
   }
 
   #wasSent(request: Request): boolean {
@@ -355,15 +353,16 @@ export class RequestStream {
     this.#limited = [];
     for (const request of this.#queue.takeAll()) {
       const frame = unsent.get(request.xid) ?? request.limited?.frame;
+      this.#observe(request, code, -1);
       if (frame !== undefined && this.#isKept(request, code)) {
-        this.#writer.raw(frame);
-        this.#enqueue(request);
+        // Each attempt is a request of its own, with a new xid.
+        this.open(request).raw(frame.subarray(HEADER_BYTES));
+        this.seal(request);
         continue;
       }
       const outcomeUnknown = this.#wasSent(request) && isWrite(request);
       const path = pathOf(request);
       request.limited?.detach();
-      this.#observe(request, code, -1);
       this.#completions.reject(request, () => (outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path)));
     }
     this.#unanswered = [];

@@ -17,9 +17,9 @@ export async function ensurePath(zk: ZooKeeper, path: string, options: RecipeOpt
 }
 
 /** A random UUID, from the client's source of randomness, which in a test is the ensemble's. */
-export function uniqueId({ core }: ZooKeeper): string {
+export function uniqueId(zk: ZooKeeper): string {
   const word = () =>
-    Math.floor(core.environment.random() * 2 ** 32)
+    Math.floor(zk.core.environment.random() * 2 ** 32)
       .toString(16)
       .padStart(8, "0");
   return (word() + word() + word() + word()).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");

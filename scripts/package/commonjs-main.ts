@@ -1,0 +1,3 @@
+import { writeCommonJs } from "./commonjs.ts";
+
+await writeCommonJs();

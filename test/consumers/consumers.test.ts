@@ -1,0 +1,148 @@
+/**
+ * The packed packages in a project with other people's tools, which are installed from the registry. Run by
+ * `npm run check -- consumers`.
+ */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { writeAliases } from "../../scripts/package/aliases.ts";
+import { writeClientPackage } from "../../scripts/package/client.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { blocksOf } from "../guide/blocks.ts";
+
+const TOOLS = {
+  "@arethetypeswrong/cli": "0.18.5",
+  "@jest/globals": "30.5.2",
+  "@types/node": "20.19.43",
+  jest: "30.5.2",
+  publint: "0.3.25",
+  "ts-jest": "29.4.15",
+  typescript: "5.9.3",
+  zod: "4.6.7",
+  // It depends on node-zookeeper-client.
+  "zookeeper-watcher": "1.0.2",
+};
+
+const place = mkdtempSync(join(tmpdir(), "zoetrope-consumers-"));
+const project = join(place, "project");
+const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
+const tarball = (name: string): string => join(place, `${name}-${version}.tgz`);
+const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
+const example = (from: string): string => blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!;
+
+async function succeeds(command: string, ...args: string[]): Promise<string> {
+  const options = { cwd: project, preferLocal: true, reject: false, all: true, timeout: 300_000 } as const;
+  const { all, exitCode } = await execa(command, args, options);
+  expect(exitCode, all).toBe(0);
+  return all;
+}
+
+beforeAll(async () => {
+  mkdirSync(project);
+  writeAliases(place);
+  await writeClientPackage(join(place, "client"));
+  const folders = [inCheckout("."), ...["client", "node-zookeeper-client", "zookeeper"].map((it) => join(place, it))];
+  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", place, ...folders], { cwd: place });
+  const guide = JSON.parse(
+    blocksOf("from-another-client.md", "json")[0]!.replaceAll("DIRECTORY", place).replaceAll("0.1.0", version),
+  );
+  write("package.json", JSON.stringify({ name: "consumer", private: true, ...guide, devDependencies: TOOLS }));
+  await succeeds("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund");
+}, 400_000);
+
+afterAll(() => rmSync(place, { recursive: true, force: true }));
+
+test.for(["zoetrope", "zoetrope-client", "zoetrope-node-zookeeper-client", "zoetrope-zookeeper"])(
+  "publint and attw accept %s",
+  async (name) => {
+    await succeeds("publint", "run", "--strict", tarball(name));
+    await succeeds("attw", "--no-definitely-typed", tarball(name));
+  },
+);
+
+test.for(["commonjs", "node16", "nodenext"])(
+  "TypeScript with the module %s compiles a program, which runs",
+  async (module) => {
+    write(
+      "program.ts",
+      `import { type Client, createClient, Exception, type Stat, State } from "node-zookeeper-client";
+     import { z } from "zod";
+     import { connect } from "zoetrope";
+     import { withLock } from "zoetrope/recipes";
+     import { startServer } from "zoetrope/server";
+     import { TestEnsemble } from "zoetrope/testing";
+     import ZooKeeper = require("zookeeper");
+     TestEnsemble.start().then(async (ensemble) => {
+       const zk = connect(ensemble.connectString);
+       const count: number = await withLock(zk, "/lock", () => zk.update("/n", (n = 0) => n + 1, { as: z.number() }));
+       const old: Client = createClient(ensemble.connectString, { retries: 1 });
+       old.getData("/n", (event) => event.getPath().length, (error, data, stat: Stat) => {
+         const code = error instanceof Exception ? error.getCode() : Exception.OK;
+         console.log(count, code, data.toString(), stat.version, old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants.ZOK);
+       });
+     });`,
+    );
+    await succeeds(
+      "tsc",
+      "--strict",
+      "--esModuleInterop",
+      "--target",
+      "es2022",
+      "--module",
+      module,
+      "--types",
+      "node",
+      "program.ts",
+    );
+    expect(await succeeds("node", "program.js")).toBe("1 0 1 0 true function 0");
+  },
+);
+
+test("Jest runs the guide's test, also with fake timers, and starts a server", { timeout: 180_000 }, async () => {
+  write(
+    "tsconfig.json",
+    JSON.stringify({ compilerOptions: { strict: true, target: "es2022", module: "commonjs", esModuleInterop: true } }),
+  );
+  const [port] = await freePorts(1);
+  write("guide.test.ts", example("@jest/globals"));
+  write(
+    "zoo.cfg",
+    `dataDir=${join(place, "data")}\nclientPort=${port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n`,
+  );
+  write(
+    "server.test.js",
+    `test("a server", async () => {
+       const server = await require("zoetrope/server").startServer("zoo.cfg");
+       const zk = require("zoetrope").connect("127.0.0.1:${port}");
+       await zk.set("/a", new TextEncoder().encode("bytes"));
+       await expect(zk.create("/a")).rejects.toThrow(require("zoetrope").NodeExists);
+       await zk.close();
+       server.stop();
+       await server.ended;
+     });`,
+  );
+  const jest = (...args: string[]) => succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
+  expect(await jest("guide", "server")).toMatch(/Tests: +2 passed/);
+  expect(await jest("guide", "--fakeTimers", '{"enableGlobally":true}')).toMatch(/Tests: +1 passed/);
+});
+
+test("Vitest and node:test run the guide's test", async () => {
+  write("vitest.spec.mts", example("vitest").replace(/.*from "vitest";/, ""));
+  await succeeds("node", inCheckout("node_modules/vitest/vitest.mjs"), "run", "--globals", "vitest.spec");
+  write("plain.mjs", example("vitest").replace('"vitest"', '"node:test"'));
+  await succeeds("node", "--test", "plain.mjs");
+});
+
+test("with the guide's overrides, a package that depends on node-zookeeper-client runs on this client", async () => {
+  write(
+    "dependent.js",
+    `require("zoetrope/testing").TestEnsemble.start({ tree: { "/a": "seen" } }).then(({ connectString }) => {
+       const client = new (require("zookeeper-watcher"))({ hosts: [connectString], root: "/" });
+       client.once("connected", () => client.watch("/a", (error, data) => { console.log(error, String(data)); client.close(); }));
+     });`,
+  );
+  expect(await succeeds("node", "dependent.js")).toBe("null seen");
+});
