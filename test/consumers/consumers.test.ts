@@ -34,7 +34,7 @@ const write = (file: string, text: string): void => writeFileSync(join(project, 
 const example = (from: string): string => blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!;
 
 async function succeeds(command: string, ...args: string[]): Promise<string> {
-  const options = { cwd: project, preferLocal: true, reject: false, all: true, timeout: 300_000 } as const;
+  const options = { cwd: project, preferLocal: true, reject: false, all: true, timeout: 150_000 } as const;
   const { all, exitCode } = await execa(command, args, options);
   expect(exitCode, all).toBe(0);
   return all;
@@ -117,6 +117,7 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
     `test("a server", async () => {
        const server = await require("zoetrope/server").startServer("zoo.cfg");
        const zk = require("zoetrope").connect("127.0.0.1:${port}");
+       await zk.connected();
        await zk.set("/a", new TextEncoder().encode("bytes"));
        await expect(zk.create("/a")).rejects.toThrow(require("zoetrope").NodeExists);
        await zk.close();
@@ -126,7 +127,7 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
   );
   const jest = (...args: string[]) => succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
   expect(await jest("guide", "server")).toMatch(/Tests: +2 passed/);
-  expect(await jest("guide", "--fakeTimers", '{"enableGlobally":true}')).toMatch(/Tests: +1 passed/);
+  expect(await jest("guide", "--config", '{"fakeTimers":{"enableGlobally":true}}')).toMatch(/Tests: +1 passed/);
 });
 
 test("Vitest and node:test run the guide's test", async () => {
