@@ -51,7 +51,7 @@ export type ContenderEffect =
   | { readonly type: "holder.stop"; readonly reason: LossReason };
 
 /** How long a confirmation is still good for, in ms. */
-export function leaseLeftMs({ timeoutMs, ageMs }: Confirmation): number {
+function leaseLeftMs({ timeoutMs, ageMs }: Confirmation): number {
   return (timeoutMs * 3) / 5 - ageMs;
 }
 
