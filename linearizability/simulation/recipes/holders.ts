@@ -1,5 +1,5 @@
 /** Models of locks, permits and elections: who may hold at the same time, and that everybody gets a turn. */
-import { LeaseLost, NodeExists, type Operations, type ZooKeeper } from "../../../src/client/index.ts";
+import { LeaseLost, NodeExists, type Operations, type SessionId, type ZooKeeper } from "../../../src/client/index.ts";
 import {
   acquireLock,
   acquireLocks,
@@ -28,6 +28,8 @@ interface Holder {
 class Holders {
   /** Number of calls that wait for their turn. */
   waiting = 0;
+  /** The paths of contenders that nobody may read. */
+  readonly hidden: string[] = [];
   readonly #stage: Stage;
   readonly #permits: number;
   readonly #holders = new Set<Holder>();
@@ -39,7 +41,7 @@ class Holders {
   }
 
   /** @returns a function to call before the release */
-  add(path: string, { fence, lost }: Lease, shares = false): () => void {
+  add(zk: ZooKeeper, path: string, { fence, lost }: Lease, shares = false): () => void {
     const stage = this.#stage;
     const holder = { path, shares, fence, lost };
     const others = [...this.#holders].filter((it) => it.path === path && !it.lost.aborted && !(shares && it.shares));
@@ -48,10 +50,31 @@ class Holders {
     if (this.#permits === 1 && fence <= (this.#fences.get(path) ?? 0))
       stage.fail("FenceIncreases", `${path}: ${fence}`);
     if (!shares) this.#fences.set(path, fence);
-    this.#holders.add(holder);
+    this.#holders.add(zk, holder);
+    void this.#watchSession(zk.sessionId, holder);
     stage.note("a grant");
     lost.addEventListener("abort", () => stage.note(lost.reason.message.replace(/.*: /, "lost: ")));
     return () => void this.#holders.delete(holder);
+  }
+
+  /** Another client need not be waiting for this to be wrong. */
+  async #watchSession(session: SessionId, holder: Holder): Promise<void> {
+    const stage = this.#stage;
+    for (; this.#holders.has(holder) && !holder.lost.aborted; await stage.sleep(20))
+      if (
+        stage.databases.some(
+          ({ lastProcessedZxid, sessions }) => lastProcessedZxid >= holder.fence && !sessions.has(session),
+        )
+      )
+        stage.fail("HolderHasSession", `The holder of ${holder.path} believes in a session that has ended.`);
+  }
+
+  #demandGone(paths: readonly string[]): void {
+    const trees = this.#stage.databases.map((it) =>
+      [...it.ephemeralOwners()].flatMap((owner) => it.ephemeralsOf(owner)),
+    );
+    const passed = paths.find((path) => trees.length > 0 && trees.every((tree) => tree.includes(path)));
+    if (passed !== undefined) this.#stage.fail("NoTwoHolders", `A contender has passed ${passed}.`);
   }
 
   acquire<T extends { release(): Promise<void> }>(
@@ -59,11 +82,14 @@ class Holders {
     timeoutMs: number | undefined,
     work: (options: CallOptions) => Promise<T | null>,
     add: (granted: T) => (() => void)[],
+    isBehindHidden = false,
   ): void {
+    const ahead = [...this.hidden];
     this.waiting++;
     const done = (granted: T | null): void => {
       this.waiting--;
       if (granted === null) return;
+      if (isBehindHidden) this.#demandGone(ahead);
       const removals = add(granted);
       this.#stage.keep(() => {
         for (const remove of removals) remove();
@@ -83,19 +109,25 @@ class Holders {
   }
 }
 
-/** A note, the parent of another lock with a number as its name, or a contender that nobody may read. */
-async function intrudeOn(stage: Stage, zk: Operations, path: string, choice: number, hidden = "lock-"): Promise<void> {
+/** A note, the parent of another lock with a number as its name, or a contender that nobody may read, which is returned. */
+async function intrudeOn(
+  stage: Stage,
+  zk: Operations,
+  path: string,
+  choice: number,
+  hidden = "lock-",
+): Promise<string[]> {
   const options = { parents: true, acl: ACL };
   await zk
     .create(`${path}/foreign${choice % 2 === 0 ? "" : "0000000000"}`, null, options)
     .catch(unless([NodeExists], null));
-  if (choice % 3 !== 0 || hidden === "") return;
+  if (choice % 3 === 0 || hidden === "") return [];
   const prefix = `foreign${choice}-${hidden}`;
   const remove = async (zk: Operations) => {
     for (const name of await zk.getChildren(path)) if (name.startsWith(prefix)) await zk.deleteAll(`${path}/${name}`);
   };
   stage.keep(async () => void stage.witness(remove));
-  await zk.create(`${path}/${prefix}`, null, { acl: UNREADABLE, ephemeral: true, sequential: true });
+  return [await zk.create(`${path}/${prefix}`, null, { acl: UNREADABLE, ephemeral: true, sequential: true })];
 }
 
 export function lockModel(stage: Stage): RecipeModel {
@@ -103,15 +135,17 @@ export function lockModel(stage: Stage): RecipeModel {
   return {
     use({ zk }, choice, timeoutMs) {
       const path = choice % 7 === 0 ? B : A;
-      const add = (lease: Lease) => [holders.add(path, lease)];
-      if (choice % 5 < 2) return holders.acquire(zk, timeoutMs, (options) => acquireLock(zk, path, options), add);
-      if (choice % 5 === 2) return holders.acquire(zk, timeoutMs, (options) => tryLock(zk, path, options), add);
+      const add = (lease: Lease) => [holders.add(zk, path, lease)];
+      if (choice % 5 < 2)
+        return holders.acquire(zk, timeoutMs, (options) => acquireLock(zk, path, options), add, path === A);
+      if (choice % 5 === 2)
+        return holders.acquire(zk, timeoutMs, (options) => tryLock(zk, path, options), add, path === A);
       if (choice % 5 === 3) {
         return holders.acquire(
           zk,
           timeoutMs,
           (options) => acquireLocks(zk, [B, A], options),
-          ({ leases }) => [...leases].map(([one, lease]) => holders.add(one, lease)),
+          ({ leases }) => [...leases].map(([one, lease]) => holders.add(zk, one, lease)),
         );
       }
       // The limits are for the wait alone, so the call is taken to end when the work begins.
@@ -119,7 +153,7 @@ export function lockModel(stage: Stage): RecipeModel {
         new Promise<null>((resolve, reject) => {
           const work = async (lease: Lease): Promise<void> => {
             resolve(null);
-            await stage.sleep(choice).then(holders.add(path, lease));
+            await stage.sleep(choice).then(holders.add(zk, path, lease));
           };
           withLock(zk, path, work, options)
             .catch(unless([LeaseLost], null))
@@ -127,7 +161,7 @@ export function lockModel(stage: Stage): RecipeModel {
         });
       holders.acquire(zk, timeoutMs, begun, () => []);
     },
-    intrude: (zk, choice) => intrudeOn(stage, zk, A, choice),
+    intrude: async (zk, choice) => holders.hidden.push(...(await intrudeOn(stage, zk, A, choice))),
     finish: () => holders.drain(),
   };
 }
@@ -138,9 +172,9 @@ export function readWriteLockModel(stage: Stage): RecipeModel {
     use({ zk }, choice, timeoutMs) {
       const reads = choice % 3 > 0;
       const acquire = (options: CallOptions) => (reads ? acquireReadLock : acquireWriteLock)(zk, A, options);
-      holders.acquire(zk, timeoutMs, acquire, (lease) => [holders.add(A, lease, reads)]);
+      holders.acquire(zk, timeoutMs, acquire, (lease) => [holders.add(zk, A, lease, reads)], true);
     },
-    intrude: (zk, choice) => intrudeOn(stage, zk, A, choice, "__WRIT__"),
+    intrude: async (zk, choice) => holders.hidden.push(...(await intrudeOn(stage, zk, A, choice, "__WRIT__"))),
     finish: () => holders.drain(),
   };
 }
@@ -153,7 +187,7 @@ export function permitModel(stage: Stage): RecipeModel {
         zk,
         timeoutMs,
         (options) => acquirePermit(zk, A, 2, options),
-        (lease) => [holders.add(A, lease)],
+        (lease) => [holders.add(zk, A, lease)],
       ),
     intrude: (zk, choice) =>
       choice % 2 === 0
@@ -179,7 +213,7 @@ export function electionModel(stage: Stage): RecipeModel {
           zk,
           timeoutMs,
           (options) => lead(zk, A, `${choice}`, options),
-          (it) => [holders.add(A, it)],
+          (it) => [holders.add(zk, A, it)],
         );
     },
     intrude: (zk, choice) => intrudeOn(stage, zk, A, choice, ""),

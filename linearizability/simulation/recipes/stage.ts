@@ -91,6 +91,12 @@ export class Stage {
     return this.#cluster.time.nowMs();
   }
 
+  /** What the servers that belong to a quorum have applied. */
+  get databases() {
+    const serving = this.#cluster.servers.filter((server) => this.#cluster.role(server) !== "looking");
+    return serving.map(({ process }) => process.server!.database);
+  }
+
   sleep(ms: number): Promise<void> {
     return this.#cluster.time.sleep(ms);
   }
