@@ -2,7 +2,7 @@
  * The life of a contender for a lock, a permit or a leadership (Hunt et al., ATC 2010, section 2.4): it queues with an
  * ephemeral sequential node, and holds when no earlier node blocks it. Diagram: contender.
  *
- * A holder has a lease by its own clock. It asks the leader of the ensemble (`sync`) every T/5, T being the session
+ * A holder has a lease by its own clock. It asks a quorum of the servers every T/5, T being the session
  * timeout, and gives up 3T/5 after it *sent* the last question that was answered. Servers expire a session no earlier
  * than 2T/3 after an answer, so the holder has stopped before the next one begins, however late answers arrive. This
  * assumes that the clocks run at the same rate and that the holder is not frozen; the fence covers the rest.
@@ -43,7 +43,7 @@ export type ContenderEffect =
   /** Delete all nodes of this contender, including those whose creation was not answered. */
   | { readonly type: "nodes.remove" }
   | { readonly type: "turn.await" }
-  /** Ask the leader, and see that the node exists and is watched. */
+  /** Ask a quorum, and see that the node exists and is watched. */
   | { readonly type: "lease.confirm" }
   | { readonly type: "work.stop" }
   | { readonly type: "caller.grant" }
@@ -93,7 +93,7 @@ export const contenderMachine = setup({
           on: { CREATED: "waiting", ANSWER_LOST: "inDoubt" },
         },
         inDoubt: {
-          description: "It may have a node that it does not know, or one of an old session. It removes them all.",
+          description: "It may have a node that it does not know, or one that it cannot use. It removes them all.",
           entry: effect("nodes.remove"),
           on: { NODES_REMOVED: "creating" },
         },
@@ -112,7 +112,8 @@ export const contenderMachine = setup({
                 target: "#contender.held",
                 actions: [assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })), effect("caller.grant")],
               },
-              { target: "confirming", reenter: true },
+              // With a link that stays this slow it would never hold, and would block all behind it.
+              { target: "inDoubt" },
             ],
           },
         },

@@ -4,7 +4,7 @@ import { AddWatchMode, OpCode, WatcherType } from "../common/protocol/opcodes.ts
 import { AsyncQueue, type Loop } from "./async-queue.ts";
 import { Request } from "./connection/request.ts";
 import { BadArguments, ClientClosed, errorFor, type ZooKeeperError } from "./errors.ts";
-import { Limit, onAbort } from "./limit.ts";
+import { awaitedBy, onAbort } from "./limit.ts";
 import { pathProblem } from "./operations.ts";
 import { withChroot } from "./replies.ts";
 import type { Session } from "./session.ts";
@@ -58,11 +58,6 @@ export function watchEvents(
   return inbox;
 }
 
-/** Lets a test ensemble know that the application waits for the next value of a loop. @internal */
-export function awaitedBy(zk: Session): (arrival: Promise<void>) => Promise<void> {
-  return (arrival) => arrival.then(new Limit(zk, {}).onOver(() => {}));
-}
-
 /** Never calls the subscriber before it returns. @returns a function that ends the subscription @internal */
 export function subscribe(zk: Session, path: string, subscriber: Subscriber): () => void {
   const problem = pathProblem(path);
@@ -71,7 +66,7 @@ export function subscribe(zk: Session, path: string, subscriber: Subscriber): ()
     zk.completions.call(() => subscriber.failed(error));
     return () => {};
   }
-  const shared = subscriptionOf(zk, path);
+  const shared = subscriptionOf(zk, path, subscriber.recursive);
   const { subscribers } = shared;
   subscribers.add(subscriber);
   shared.recursive ||= subscriber.recursive;
@@ -107,7 +102,7 @@ export function subscribe(zk: Session, path: string, subscriber: Subscriber): ()
   return stop;
 }
 
-function subscriptionOf(zk: Session, path: string): Subscription {
+function subscriptionOf(zk: Session, path: string, recursive: boolean): Subscription {
   const { stream } = zk.core;
   const serverPath = withChroot(path, zk.chroot);
   const known = stream.watches.shared.get(serverPath);
@@ -124,6 +119,8 @@ function subscriptionOf(zk: Session, path: string): Subscription {
     },
   };
   stream.watches.shared.set(serverPath, shared);
+  if ((recursive || shared.recursive) && zk.core.serves)
+    send(zk, OpCode.addWatch, path, AddWatchMode.persistent).catch(() => {});
   return shared;
 }
 

@@ -33,8 +33,15 @@ export interface ClientInputs {
   turnEnded(): void;
   /** Whether a call waits for a server. A simulated clock then advances. */
   readonly pending: boolean;
-  /** The calls that wait for longer, for example for a lock, with their deadlines on the monotonic clock. */
-  readonly waits: ReadonlySet<{ readonly untilMs: number }>;
+  readonly waits: ReadonlySet<Wait>;
+}
+
+/** A call that waits for more than an answer, for example for a lock. */
+export interface Wait {
+  /** Its deadline on the monotonic clock. */
+  readonly untilMs: number;
+  /** Whether it waits for nothing but that moment. */
+  readonly isSleep?: boolean;
 }
 
 /** Network and clock for clients: the real ones (system-world.ts), or an in-memory ensemble (src/testing). */

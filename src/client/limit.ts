@@ -1,6 +1,6 @@
 /** When a call gives up: its signal, its time limit, or the end of the call that it is part of. */
 import { BadArguments, errorFor, OperationTimeout, WriteAborted, withUnknownOutcome } from "./errors.ts";
-import type { ClientEnvironment } from "./io.ts";
+import type { ClientEnvironment, Wait } from "./io.ts";
 
 /** After either of these has ended a call, none of its requests is sent any more, except to clean up. */
 export interface WaitOptions {
@@ -26,8 +26,8 @@ export interface LimitedClient {
   readonly core: {
     readonly environment: ClientEnvironment;
     readonly outage: Error | undefined;
-    readonly waits: Set<Limit>;
-    addWait(limit: Limit): void;
+    readonly renewals: number;
+    addWait(wait: Wait): () => void;
   };
   after(ms: number, callback: () => void): () => void;
 }
@@ -44,6 +44,8 @@ export class Limit {
   readonly #client: LimitedClient;
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
+  /** Identifies the session of the call; null for recipes that go on in later ones. */
+  readonly #renewals: number | null;
   /** undefined: the application waits for this call. null: it runs in the background. */
   readonly #parent: Limit | null | undefined;
   readonly #listeners = new Set<() => void>();
@@ -51,10 +53,13 @@ export class Limit {
   #end: "timer" | "cancelled" | null = null;
 
   /** @throws BadArguments */
-  constructor(client: LimitedClient, limits: Limits, parent?: Limit | null) {
+  constructor(client: LimitedClient, limits: Limits & { readonly anySession?: boolean }, parent?: Limit | null) {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY, retry, linearizable } = limits;
     if (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs))
       throw new BadArguments(null, `timeoutMs is a number of milliseconds, not ${JSON.stringify(String(timeoutMs))}`);
+    if (signal != null && typeof signal.addEventListener !== "function")
+      throw new BadArguments(null, "signal is an AbortSignal, such as the `signal` of an AbortController");
+    this.#renewals = limits.anySession || parent !== undefined ? null : client.core.renewals;
     this.retry = Boolean(retry);
     this.linearizable = Boolean(linearizable);
     this.untilMs = client.core.environment.monotonicMs() + timeoutMs;
@@ -66,6 +71,11 @@ export class Limit {
 
   get isOver(): boolean {
     return this.#end !== null || this.#signal?.aborted === true || this.#parent?.isOver === true || this.#leftMs() <= 0;
+  }
+
+  /** The application's writes may rely on the locks of the session in which it has called them. */
+  get mayWrite(): boolean {
+    return this.#renewals === null || this.#renewals === this.#client.core.renewals;
   }
 
   cancel(): void {
@@ -140,12 +150,11 @@ export class Limit {
     if (this.#signal !== undefined) this.#disarm.push(onAbort(this.#signal, tell));
     if (Number.isFinite(this.untilMs)) this.#disarm.push(this.#client.after(Math.max(0, this.#leftMs()), passed));
     if (this.#parent) this.#disarm.push(this.#parent.onOver(tell));
-    if (this.#parent === undefined) core.addWait(this);
+    if (this.#parent === undefined) this.#disarm.push(core.addWait(this));
   }
 
   #rest(): void {
     for (const disarm of this.#disarm.splice(0)) disarm();
-    this.#client.core.waits.delete(this);
   }
 
   #tell(): void {
@@ -154,6 +163,11 @@ export class Limit {
     this.#rest();
     for (const listener of listeners) listener();
   }
+}
+
+/** Lets a test ensemble know that the application waits for the next value of a loop. */
+export function awaitedBy(client: LimitedClient): (arrival: Promise<void>) => Promise<void> {
+  return (arrival) => arrival.then(client.core.addWait({ untilMs: Number.POSITIVE_INFINITY }));
 }
 
 const listenersBySignal = new WeakMap<AbortSignal, { readonly all: Set<() => void>; readonly tell: () => void }>();

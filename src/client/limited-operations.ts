@@ -1,4 +1,6 @@
 /** A client's operations with limits: `zk.with({ … })`. */
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { errorFor } from "./errors.ts";
 import type { Limit } from "./limit.ts";
 import type { Session } from "./session.ts";
 import { Transaction } from "./transaction.ts";
@@ -15,26 +17,11 @@ const READS = [
   "multiRead",
 ] as const;
 
-const OTHERS = [
-  "get",
-  "set",
-  "update",
-  "whoAmI",
-  "sync",
-  "check",
-  "addWatch",
-  "removeWatches",
-  "create",
-  "create2",
-  "delete",
-  "deleteAll",
-  "setData",
-  "setAcl",
-  "multi",
-  "reconfig",
-] as const;
+const WRITES = ["create", "create2", "delete", "setData", "setAcl", "multi", "reconfig"] as const;
+const OTHERS = ["get", "set", "update", "deleteAll", "whoAmI", "sync", "check", "addWatch", "removeWatches"] as const;
+const ALL = [...READS, ...WRITES, ...OTHERS] as const;
 
-export type OperationName = (typeof READS)[number] | (typeof OTHERS)[number] | "transaction";
+export type OperationName = (typeof ALL)[number] | "transaction";
 type Call = (...args: unknown[]) => Promise<unknown>;
 type Client = Session & Record<OperationName, unknown>;
 
@@ -58,19 +45,21 @@ class LimitedOperations {
   }
 
   transaction(): Transaction {
-    return new Transaction((ops) => this.#call("multi", false, [ops]) as never);
+    return new Transaction((ops) => this.#call("multi", [ops]) as never);
   }
 
   /** The core gives its limit to the requests that are made during the call. */
-  #call(name: OperationName, isRead: boolean, args: unknown[]): Promise<unknown> {
+  #call(name: OperationName, args: unknown[]): Promise<unknown> {
     const zk = this.#zk;
     const limit = this.#limitOf();
     const path = typeof args[0] === "string" ? args[0] : null;
     if (limit.isOver) return Promise.reject(limit.error(path));
+    if (!limit.mayWrite && WRITES.some((write) => write === name))
+      return Promise.reject(errorFor(ErrorCode.SESSIONEXPIRED, path));
     const outer = zk.core.limit;
     zk.core.limit = limit;
     try {
-      const synced = isRead && limit.linearizable ? (zk.sync as Call)(path ?? "/") : null;
+      const synced = limit.linearizable && READS.some((read) => read === name) ? (zk.sync as Call)(path ?? "/") : null;
       const answer = (zk[name] as Call)(...args);
       return synced === null ? answer : Promise.all([synced, answer]).then(([, value]) => value);
     } finally {
@@ -79,12 +68,11 @@ class LimitedOperations {
   }
 
   static {
-    for (const name of [...READS, ...OTHERS]) {
-      const isRead = READS.some((read) => read === name);
+    for (const name of ALL) {
       // Getters, so that the functions can be taken from the object.
       Object.defineProperty(LimitedOperations.prototype, name, {
         get(this: LimitedOperations) {
-          return (...args: unknown[]) => this.#call(name, isRead, args);
+          return (...args: unknown[]) => this.#call(name, args);
         },
       });
     }

@@ -8,7 +8,7 @@ import { type Completions, InOrder } from "./connection/completions.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import type { ConnectionCore } from "./connection/connection-core.ts";
 import { BadArguments, CLOSING, errorFor } from "./errors.ts";
-import { Limit, type WaitOptions } from "./limit.ts";
+import { awaitedBy, Limit, type WaitOptions } from "./limit.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
 
 export type StateListener = (state: SessionState) => void;
@@ -142,7 +142,7 @@ export abstract class Session implements AsyncDisposable {
    */
   states(): Loop<SessionState> {
     const stop = this.onState((state) => tell(state));
-    const inbox = new AsyncQueue<SessionState>(() => void stop());
+    const inbox = new AsyncQueue<SessionState>(() => void stop(), awaitedBy(this));
     const tell = (state: SessionState): void => {
       inbox.push(state);
       if (!this.#isLast(state)) return;
@@ -219,7 +219,7 @@ export abstract class Session implements AsyncDisposable {
   /** Waits by the client's clock, which in a test is the ensemble's. */
   wait(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const arrived = this.core.awaitState();
+      const arrived = this.core.addWait({ untilMs: this.core.environment.monotonicMs() + ms, isSleep: true });
       this.core.timers.after(ms, () => {
         arrived();
         resolve();

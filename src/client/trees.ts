@@ -1,4 +1,5 @@
 /** Creates and deletes nodes together with their ancestors or descendants, while other clients change them too. */
+import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { NoAuth, NodeExists, NoNode, NotEmpty, ZooKeeperError } from "./errors.ts";
 import type { CreateOptions, CreateWithParents, Data, TransactionOp } from "./operations.ts";
@@ -7,6 +8,8 @@ import type { DataResult, MultiResult, Stat } from "./replies.ts";
 
 /** Number of children that are deleted at a time. */
 const DELETES_AT_ONCE = 256;
+/** A node that has children again so often is kept alive by somebody. */
+const MOST_ROUNDS = 10;
 
 /** What the operations of several requests are made of. */
 export interface BasicOperations {
@@ -28,17 +31,19 @@ export interface NewNode {
 /**
  * Creates siblings and their missing ancestors in one transaction. It needs no permission above the nearest ancestor
  * that exists, and leaves no empty container behind, which servers would never delete.
- * @param above options of the ancestors
+ * `containers`: so many of the nearest ancestors are containers. The others are persistent, because
+ * the application may keep data in them.
  * @returns the paths of the siblings
  */
 export async function createWithParents(
   zk: BasicOperations,
   nodes: readonly [NewNode, ...NewNode[]],
-  above: CreateOptions,
+  { acl, containers = 0 }: { readonly acl: readonly Acl[]; readonly containers?: number },
 ): Promise<string[]> {
   const [first] = nodes;
   for (let missing: string[] = []; ; ) {
-    const all = [...missing.map((path) => ({ path, data: null, options: above })), ...nodes];
+    const optionsAt = (index: number) => ({ acl, container: index >= missing.length - containers });
+    const all = [...missing.map((path, index) => ({ path, data: null, options: optionsAt(index) })), ...nodes];
     try {
       if (all.length === 1) return [await zk.create(first.path, first.data, first.options)];
       const results = await zk.multi(all.map((node) => ({ type: "create", ...node })));
@@ -62,12 +67,9 @@ export function isThere(zk: BasicOperations, path: string): Promise<boolean> {
 
 export async function deleteAll(zk: BasicOperations, path: string): Promise<void> {
   // Most nodes are leaves, and a leaf can be deleted without permission to read it.
-  while (
-    await zk
-      .delete(path)
-      .catch(unless([NoNode], undefined))
-      .catch(unless([NotEmpty], true))
-  ) {
+  for (let round = 1; ; round++) {
+    const isDeleted = zk.delete(path).then(() => true, unless([NoNode], true));
+    if (await isDeleted.catch(unless(round < MOST_ROUNDS ? [NotEmpty] : [], false))) return;
     const names = await zk.getChildren(path).catch(unless([NoNode], []));
     for (let at = 0; at < names.length; at += DELETES_AT_ONCE) {
       const deletions = names.slice(at, at + DELETES_AT_ONCE).map((name) => deleteAll(zk, childPath(path, name)));

@@ -3,7 +3,7 @@ import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { TestEnsemble } from "../testing/index.ts";
 import { BadVersion, connect, InvalidValue, NodeExists, NoNode, READ_ACL } from "./index.ts";
-import { followNode } from "./recipes/index.ts";
+import { followNode, joinGroup } from "./recipes/index.ts";
 
 const SCHEMAS = {
   zod: z.object({ port: z.number() }),
@@ -68,4 +68,19 @@ test("nodes are created with their parents, and deleted with their children", as
   await expect(zk.deleteAll("/")).rejects.toThrow("The root cannot be deleted");
   const lost = connect(`${ensemble.connectString}/nowhere`);
   await expect(lost.create("/a/b", "", { parents: true })).rejects.toBeInstanceOf(NoNode);
+});
+
+test("many updates of one client take a few requests each, and a limit in the wrong place is refused", async (t) => {
+  let requests = 0;
+  const zk = (await TestEnsemble.for(t)).connect({ observer: { requested: () => requests++ } });
+  await Promise.all(Array.from({ length: 100 }, () => zk.update("/n", (text = "") => `${text}x`)));
+  expect([(await zk.get("/n")).value.length, requests < 500]).toEqual([100, true]);
+  await expect(zk.get("/n", { timeoutMs: 1 } as object)).rejects.toThrow("zk.with({ timeoutMs })");
+  expect(() => zk.with({ signal: new AbortController() as never }).delete("/n")).toThrow("signal is an AbortSignal");
+});
+
+test("deleteAll ends, one way or the other, on a tree that a registration keeps alive", async (t) => {
+  const zk = (await TestEnsemble.for(t)).connect();
+  await joinGroup(zk, "/a/group", "member");
+  await zk.deleteAll("/a").catch((error) => expect(error.name).toBe("NotEmpty"));
 });

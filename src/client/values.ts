@@ -92,8 +92,9 @@ export async function getValue<F extends Format>(
   path: string,
   options: FormatOption<F>,
 ): Promise<NodeValue<ValueOf<F>>> {
+  const { as } = withoutLimits(path, options);
   const { data, stat } = await operations.getData(path);
-  return { value: await limit.race(decode(path, data, options.as), path), stat };
+  return { value: await limit.race(decode(path, data, as), path), stat };
 }
 
 /** @internal */
@@ -102,8 +103,9 @@ export async function setValue<F extends Format>(
   limit: Limit,
   path: string,
   input: unknown,
-  { as, version, acl = OPEN_ACL }: WriteOptions<F> & { readonly version?: number },
+  options: WriteOptions<F> & { readonly version?: number },
 ): Promise<void> {
+  const { as, version, acl = OPEN_ACL } = withoutLimits(path, options);
   const { data } = await limit.race(encode(path, input, as), path);
   if (version !== undefined) return void (await operations.setData(path, data, version));
   while ((await operations.setData(path, data).catch(unless([NoNode], null))) === null)
@@ -117,17 +119,47 @@ export async function updateValue<F extends Format>(
   limit: Limit,
   path: string,
   change: Update<F>,
-  { as, acl = OPEN_ACL }: WriteOptions<F>,
+  options: WriteOptions<F>,
+  losers: Map<string, Promise<unknown>>,
 ): Promise<ValueOf<F>> {
+  const { as, acl = OPEN_ACL } = withoutLimits(path, options);
   const isJson = as !== undefined && as !== "text" && as !== "bytes";
-  for (;;) {
+  const attempt = async () => {
     const node = await operations.getData(path).catch(unless([NoNode], null));
     const isMissing = node === null || (isJson && !node.data?.length);
     const before = isMissing ? undefined : await limit.race(decode(path, node.data, as), path);
-    const { data, value } = await limit.race(encode(path, await limit.race(change(before), path), as), path);
+    const encoded = await limit.race(encode(path, await limit.race(change(before), path), as), path);
     const written = await (node === null
-      ? operations.create(path, data, { acl, parents: true }).catch(unless([NodeExists], null))
-      : operations.setData(path, data, node.stat.version).catch(unless([BadVersion, NoNode], null)));
-    if (written !== null) return value;
+      ? operations.create(path, encoded.data, { acl, parents: true }).catch(unless([NodeExists], null))
+      : operations.setData(path, encoded.data, node.stat.version).catch(unless([BadVersion, NoNode], null)));
+    return written === null ? null : encoded;
+  };
+  const first = await attempt();
+  if (first !== null) return first.value;
+  // The calls of this client that have lost go on one by one. Together, n of them would need n * n attempts.
+  const earlier = losers.get(path);
+  let leave = (): void => {};
+  const left = new Promise<void>((resolve) => {
+    leave = resolve;
+  });
+  const own: Promise<unknown> = Promise.all([earlier, left]).then(
+    () => losers.get(path) === own && losers.delete(path),
+  );
+  losers.set(path, own);
+  try {
+    await limit.race(earlier, path);
+    for (;;) {
+      const done = await attempt();
+      if (done !== null) return done.value;
+    }
+  } finally {
+    leave();
   }
+}
+
+/** In JavaScript, a limit in the wrong place would be ignored. */
+function withoutLimits<T extends object>(path: string, options: T): T {
+  const name = ["timeoutMs", "signal", "retry", "linearizable"].find((one) => one in options);
+  if (name !== undefined) throw new BadArguments(path, `${name} is an option of zk.with({ ${name} })`);
+  return options;
 }

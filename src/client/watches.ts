@@ -53,7 +53,8 @@ export function watchedEventType(type: number): WatchedEventType | undefined {
 /**
  * The one watch on a path from which all loops on that path get their events. Up to 3.8, Apache ZooKeeper keeps one
  * kind of watch per path and connection, and any other replaces it. So while this watch exists, no other is sent for
- * its path, and the others get their events from it too.
+ * its path, and the others get their events from it too. Before a recursive watch, a persistent one is sent as well: newer
+ * servers keep both, and only the latter tells of children that the client may not read.
  */
 export interface SharedWatch {
   readonly watcher: Watcher;
@@ -149,7 +150,7 @@ export class WatchRegistry {
   paths(kind: WatchKind): readonly string[] {
     const paths = new Set(this.#tables[kind].keys());
     for (const [path, { recursive }] of this.shared)
-      if (kind === (recursive ? "recursive" : "persistent")) paths.add(path);
+      if (kind === "persistent" || (kind === "recursive" && recursive)) paths.add(path);
     return [...paths];
   }
 

@@ -79,6 +79,9 @@ const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
  * if the session has expired, it begins a new one. AuthFailed and ClientClosed are final.
  */
 export class ZooKeeper extends Session {
+  /** By path: the last `update` that waits for another attempt. */
+  readonly #updates = new Map<string, Promise<unknown>>();
+
   /**
    * The same operations with an abort signal, a time limit for each call, retries, or linearizable reads.
    *
@@ -137,7 +140,7 @@ export class ZooKeeper extends Session {
     change: Update<F>,
     options: WriteOptions<F> = {},
   ): Promise<ValueOf<F>> {
-    return updateValue(...this.#limited(), path, change, options);
+    return updateValue(...this.#limited(), path, change, options, this.#updates);
   }
 
   // ---- reads
@@ -232,7 +235,9 @@ export class ZooKeeper extends Session {
     return this.#versioned(new Request(OpCode.delete, path), path, version);
   }
 
-  /** Deletes a node and everything below it, leaves first and not atomically. A missing node is not an error. */
+  /**
+   * Deletes a node and everything below it, leaves first and not atomically. A missing node is not an error.
+   * @throws NotEmpty if other clients keep creating nodes there */
   deleteAll(path: string): Promise<void> {
     if (path === "/" && this.chroot === "") return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
     return deleteAll(this.#limited()[0], path);

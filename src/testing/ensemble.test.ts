@@ -182,9 +182,10 @@ describe("time", () => {
     expect(ensemble.nowMs - before).toBe(1000);
   });
 
-  test.for(["manual", "stopped"])("stands still for a recipe if the clock is %s", async (kind, t) => {
+  test.for(["manual", "stopped"])("stands still for a recipe and for `wait` if the clock is %s", async (kind, t) => {
     const ensemble = await TestEnsemble.for(t, kind === "manual" ? { clock: "manual" } : {});
     void dequeue(ensemble.connect(), "/queue");
+    void ensemble.connect().wait(60_000);
     await ensemble.advance(0);
     if (kind === "stopped") await ensemble.stop();
     const before = ensemble.nowMs;

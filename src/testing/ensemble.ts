@@ -60,8 +60,8 @@ export interface EnsembleOptions {
    */
   readonly ports?: boolean | readonly number[];
   /**
-   * Time always passes in `advance`, and while a plain call waits for a server. `automatic` (default): also for a
-   * recipe, a loop or a call with `retry`, once the test has been idle for 100 ms of real time; up to the call's time
+   * Time always passes in `advance`, and while a plain call waits for a server. `automatic` (default): also for
+   * `zk.wait`, and for a recipe, a loop or a call with `retry`, once the test has been idle for 100 ms of real time; up to the call's time
    * limit, or for ten minutes. `manual`: not for these. `running`: for these in real time.
    */
   readonly clock?: "automatic" | "manual" | "running";

@@ -168,6 +168,7 @@ for (const { kind, installed, what } of KINDS) {
     test("a session can be taken over by another client, and closing it there ends it for both", async () => {
       // If it returned before the other client has closed the session, it would take the session back.
       const first = connect(ensemble.addresses, {
+        renewSession: false,
         sessionTimeoutMs: 6000,
         backoff: { firstMs: 1000, longestMs: 1000 },
       });

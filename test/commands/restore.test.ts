@@ -16,7 +16,7 @@ describe("an earlier state", { timeout: 60_000 }, () => {
   test.each(["restore", "cut"])("by %s ends all sessions and removes their nodes", async (command) => {
     await using ensemble = await startEnsemble({ servers: 1, settings: SETTINGS });
     const server = ensemble.server(1);
-    await using zk = connect(server.address, { sessionTimeoutMs: 40_000 });
+    await using zk = connect(server.address, { sessionTimeoutMs: 40_000, renewSession: false });
     await zk.create("/config");
     const at = formatZxid((await zk.create2("/member", null, { ephemeral: true })).stat.czxid as Zxid);
     await zk.create("/lock", null, { ephemeral: true });
@@ -34,7 +34,7 @@ describe("an earlier state", { timeout: 60_000 }, () => {
 
   test("is in a later epoch than the leaders after the backup, whose clients get an answer", async () => {
     await using ensemble = await startEnsemble({ servers: 3, settings: SETTINGS });
-    await using zk = connect(ensemble.addresses, { sessionTimeoutMs: 40_000 });
+    await using zk = connect(ensemble.addresses, { sessionTimeoutMs: 40_000, renewSession: false });
     await zk.create("/a");
     const { directory } = await ensemble.leader();
     const backup = join(directory, "backup");

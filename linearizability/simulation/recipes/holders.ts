@@ -50,7 +50,7 @@ class Holders {
     if (this.#permits === 1 && fence <= (this.#fences.get(path) ?? 0))
       stage.fail("FenceIncreases", `${path}: ${fence}`);
     if (!shares) this.#fences.set(path, fence);
-    this.#holders.add(zk, holder);
+    this.#holders.add(holder);
     void this.#watchSession(zk.sessionId, holder);
     stage.note("a grant");
     lost.addEventListener("abort", () => stage.note(lost.reason.message.replace(/.*: /, "lost: ")));

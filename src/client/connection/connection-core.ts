@@ -24,6 +24,7 @@ import {
   type ClientSocketId,
   formatAddress,
   type ServerAddress,
+  type Wait,
 } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
@@ -65,7 +66,9 @@ export class ConnectionCore {
   readonly timers: ApplicationTimers;
   /** The limits of the operation that is being called. See `under` in limited-operations.ts. */
   limit: Limit | null = null;
-  readonly waits = new Set<Limit>();
+  readonly waits = new Set<Wait>();
+  /** Number of sessions that have expired and were followed by another. */
+  renewals = 0;
   /** Number of pending promises for a change of state. */
   #awaited = 0;
   readonly #options: ConnectionCoreOptions;
@@ -197,9 +200,11 @@ export class ConnectionCore {
     };
   }
 
-  addWait(limit: Limit): void {
-    this.waits.add(limit);
+  /** @returns a function to call when the wait is over */
+  addWait(wait: Wait): () => void {
+    this.waits.add(wait);
     this.#flushLater();
+    return () => void this.waits.delete(wait);
   }
 
   /** Replaces the list of servers. If the present server is not in the new list, another one is connected to at once. */
@@ -418,6 +423,7 @@ export class ConnectionCore {
         this.#expiryRuns = false;
         break;
       case "session.forget":
+        this.renewals++;
         this.#sessionIsReal = false;
         this.#connection.sessionId = 0n as SessionId;
         this.#password = NO_PASSWORD;

@@ -173,11 +173,13 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   expect(states).toEqual(["SyncConnected", "Disconnected"]);
   const patient = zk.with({ retry: true });
   const [read, write] = [patient.get("/own"), patient.setData("/own", "2").catch((error) => error)];
+  const update = patient.update("/own", () => "3").catch((error) => error);
   await ensemble.advance(1);
   expect(states.at(-1)).toBe("Expired");
   expect(await write).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
   ensemble.heal();
   expect((await read).value).toBe("1");
+  expect(await update).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
   expect([zk.sessionId === first, zk.ended.aborted]).toEqual([false, false]);
 });
 

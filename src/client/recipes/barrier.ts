@@ -4,7 +4,6 @@
  */
 import { BadVersion, NoAuth, NodeExists, NoNode } from "../errors.ts";
 import type { Limit, WaitOptions } from "../limit.ts";
-import { under } from "../limited-operations.ts";
 import { OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
 import { createWithParents, unless } from "../trees.ts";
@@ -15,12 +14,15 @@ import { briefly, callLimit, persistently, until, workLimit } from "./waiting.ts
 
 /** Closes a barrier, so that clients that call `passBarrier` wait. It remains closed when this client ends. */
 export async function closeBarrier(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<void> {
-  const created = under(zk, callLimit(zk, options)).create(path, null, { acl: options.acl ?? OPEN_ACL, parents: true });
+  const created = zk
+    .with({ ...options, retry: true })
+    .create(path, null, { acl: options.acl ?? OPEN_ACL, parents: true });
   await created.catch(unless([NodeExists], null));
 }
 
 export async function openBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
-  await under(zk, callLimit(zk, options))
+  await zk
+    .with({ ...options, retry: true })
     .delete(path)
     .catch(unless([NoNode], null));
 }

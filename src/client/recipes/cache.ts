@@ -4,8 +4,7 @@
  */
 import { AsyncQueue, type Loop } from "../async-queue.ts";
 import { ClientClosed, InvalidValue, NoAuth, NoNode } from "../errors.ts";
-import { awaitedBy } from "../events.ts";
-import type { Limit, WaitOptions } from "../limit.ts";
+import { awaitedBy, type Limit, type WaitOptions } from "../limit.ts";
 import { childPath, parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
 import { unless } from "../trees.ts";

@@ -1,5 +1,8 @@
-/** Asks the leader whether the session lives. All contenders of a client share the questions. */
-import type { ZooKeeper } from "../zookeeper.ts";
+/** Asks the ensemble whether the session lives. All contenders of a client share the questions. */
+import { NoAuth } from "../errors.ts";
+import { ANY_VERSION } from "../operations.ts";
+import { unless } from "../trees.ts";
+import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { persistently, workLimit } from "./waiting.ts";
 
 interface Question {
@@ -12,7 +15,8 @@ interface Question {
 const latest = new WeakMap<ZooKeeper, Question>();
 
 /**
- * A ping would not do: a follower of Apache ZooKeeper answers pings while it is cut off from its leader.
+ * The question is a txn that changes nothing, because only that needs a quorum. A follower of Apache ZooKeeper answers
+ * pings without its leader, and a deposed leader answers `sync`. A refusal is a txn too.
  * @returns when the answered question was sent, on the client's monotonic clock
  */
 export function confirmSession(zk: ZooKeeper): Promise<number> {
@@ -21,7 +25,8 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
   const isRecent = last !== undefined && sentMs - last.sentMs < zk.sessionTimeoutMs / 10;
   if (last?.generation === null || (isRecent && zk.core.serves && last.generation === zk.generation))
     return last.answered;
-  const answered = persistently(zk, "/", workLimit(zk), (operations) => operations.sync("/")).then(
+  const ask = (operations: Operations) => operations.check("/", ANY_VERSION).catch(unless([NoAuth], null));
+  const answered = persistently(zk, "/", workLimit(zk), ask).then(
     () => {
       question.generation = zk.generation;
       return sentMs;

@@ -28,7 +28,7 @@ export interface Lease extends AsyncDisposable {
   readonly fence: Zxid;
   /**
    * Aborted with LeaseLost, by the client's own clock, before the servers can expire the session and let another hold:
-   * at most 3/5 of the session timeout after the last sign of the leader. Also when the node is deleted or the client
+   * at most 3/5 of the session timeout after the last sign of a quorum. Also when the node is deleted or the client
    * ends, but not by a release. What is lost never comes back, and needs no release.
    */
   readonly lost: AbortSignal;
@@ -46,6 +46,8 @@ export interface Contest extends QueueRules {
   /** What precedes the sequence number: the contender has one node for each of these names. */
   readonly names: readonly [string, ...string[]];
   readonly data?: Data;
+  /** So many of the nearest ancestors belong to the recipe. Default 1. */
+  readonly containers?: number;
   readonly acl?: readonly Acl[] | undefined;
 }
 
@@ -190,7 +192,7 @@ class Contender {
   // ---- the work
 
   async #create(limit: Limit): Promise<ContenderEvent> {
-    const { path, names, data = null, acl = OPEN_ACL } = this.#contest;
+    const { path, names, data = null, acl = OPEN_ACL, containers = 1 } = this.#contest;
     // A server that drops the connection at each attempt is not asked at full speed.
     if (this.#creates > 1) await limit.pause(Math.min(1000, 25 * this.#creates), path);
     // So a caller who gives up during an outage leaves no work behind.
@@ -200,7 +202,7 @@ class Contender {
     const nodes = names.map((name) => ({ path: childPath(path, this.#prefix + name), data, options }));
     this.#creates++;
     try {
-      const created = await createWithParents(under(this.#zk, limit), nodes as [NewNode], { acl, container: true });
+      const created = await createWithParents(under(this.#zk, limit), nodes as [NewNode], { acl, containers });
       if (this.#work === limit) this.#nodes = created;
       return { type: "CREATED" };
     } catch (error) {
@@ -228,7 +230,8 @@ class Contender {
 
   async #awaitTurn(limit: Limit): Promise<ContenderEvent> {
     const [zk, contest, own] = [this.#zk, this.#contest, this.#nodes.map(nameOf)];
-    const turn = await persistently(zk, contest.path, limit, () => awaitTurn(zk, contest, this.#prefix, own, limit));
+    const prefix = this.#creates > 1 ? this.#prefix : null;
+    const turn = await persistently(zk, contest.path, limit, () => awaitTurn(zk, contest, prefix, own, limit));
     if (turn === "taken") throw new Taken();
     return { type: turn === "turn" ? "TURN_CAME" : "NODE_DELETED" };
   }

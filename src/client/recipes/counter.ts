@@ -5,12 +5,10 @@
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { NoNode } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
-import { under } from "../limited-operations.ts";
 import { OPEN_ACL } from "../operations.ts";
 import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import type { ReadOptions } from "./options.ts";
-import { callLimit } from "./waiting.ts";
 
 export interface CounterOptions {
   /** Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and SharedCount. */
@@ -35,7 +33,8 @@ export class Counter {
 
   /** 0 before the first change. */
   async get(options: ReadOptions = {}): Promise<number> {
-    const node = await under(this.#zk, callLimit(this.#zk, options))
+    const node = await this.#zk
+      .with({ ...options, retry: true })
       .getData(this.#path)
       .catch(unless([NoNode], null));
     return this.#decode(node?.data);
@@ -52,7 +51,7 @@ export class Counter {
    */
   async update(change: (value: number) => number, options: WaitOptions = {}): Promise<number> {
     const next = (data: Buffer | undefined) => this.#encode(change(this.#decode(data)));
-    const operations = under(this.#zk, callLimit(this.#zk, options));
+    const operations = this.#zk.with({ ...options, retry: true });
     return this.#decode(await operations.update(this.#path, next, { as: "bytes", acl: this.#acl }));
   }
 

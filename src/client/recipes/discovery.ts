@@ -1,5 +1,6 @@
 /** Service discovery, compatible with Curator's x-discovery for Java: the same nodes and JSON. */
 import type { Loop } from "../async-queue.ts";
+import { BadArguments } from "../errors.ts";
 import { childPath } from "../paths.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import { followMembers, groupMembers, joinGroup, type Members } from "./group.ts";
@@ -35,8 +36,8 @@ export async function registerService(
   service: ServiceDescription,
   options: RecipeOptions = {},
 ): Promise<KeptNode & { readonly instance: ServiceInstance }> {
+  if (typeof service.name !== "string") throw new BadArguments(basePath, "A service needs a name");
   const instance: ServiceInstance = {
-    id: uniqueId(zk),
     port: null,
     sslPort: null,
     payload: null,
@@ -44,6 +45,7 @@ export async function registerService(
     serviceType: "DYNAMIC",
     uriSpec: null,
     ...service,
+    id: service.id ?? uniqueId(zk),
   };
   const group = childPath(basePath, instance.name);
   return Object.assign(await joinGroup(zk, group, instance.id, JSON.stringify(instance), options), { instance });

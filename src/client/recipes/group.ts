@@ -5,7 +5,7 @@ import type { Data } from "../operations.ts";
 import { childPath, nameOf, parentOf } from "../paths.ts";
 import { unless } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
-import { type KeptNode, keepNode } from "./kept-node.ts";
+import { type KeptNode, keepBelow } from "./kept-node.ts";
 import type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
 import { callLimit, follow, persistently } from "./waiting.ts";
 
@@ -22,7 +22,7 @@ export async function joinGroup(
 ): Promise<KeptNode> {
   if (typeof id !== "string" || !/^[^/]+$/.test(id))
     throw new BadArguments(path, `The id of a member is text without a slash, not "${id}"`);
-  return keepNode(zk, childPath(path, id), data, options);
+  return keepBelow(zk, childPath(path, id), data, options, 1);
 }
 
 /** A member that has crashed is listed until its session has expired. */

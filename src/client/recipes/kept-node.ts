@@ -24,14 +24,20 @@ export interface KeptNode extends AsyncDisposable {
  * of another client: it waits until that is gone, as the node of a crashed predecessor soon is.
  * @throws NodeExists if another node is still there after two session timeouts, or is persistent
  */
-export async function keepNode(
+export function keepNode(zk: ZooKeeper, path: string, data: Data, options: RecipeOptions = {}): Promise<KeptNode> {
+  return keepBelow(zk, path, data, options, 0);
+}
+
+/** @param containers number of missing ancestors that are created as containers @internal */
+export async function keepBelow(
   zk: ZooKeeper,
   path: string,
   data: Data,
-  options: RecipeOptions = {},
+  options: RecipeOptions,
+  containers: number,
 ): Promise<KeptNode> {
   const call = callLimit(zk, options);
-  const keeper = new Keeper(zk, path, limitedData(path, data), options.acl ?? OPEN_ACL);
+  const keeper = new Keeper(zk, path, limitedData(path, data), options.acl ?? OPEN_ACL, containers);
   try {
     await keeper.begin(call);
   } catch (error) {
@@ -44,17 +50,19 @@ export async function keepNode(
 class Keeper {
   readonly #zk: ZooKeeper;
   readonly #path: string;
+  readonly #containers: number;
   readonly #acl: readonly Acl[];
   /** The sessions in which the node may have been created. */
   readonly #sessions = new Set<bigint>();
   #data: Buffer | null;
   #written: Buffer | null | undefined;
 
-  constructor(zk: ZooKeeper, path: string, data: Buffer | null, acl: readonly Acl[]) {
+  constructor(zk: ZooKeeper, path: string, data: Buffer | null, acl: readonly Acl[], containers: number) {
     this.#zk = zk;
     this.#path = path;
     this.#data = data;
     this.#acl = acl;
+    this.#containers = containers;
   }
 
   async begin(call: Limit): Promise<void> {
@@ -138,7 +146,9 @@ class Keeper {
         this.#written = undefined;
         const node = { path, data, options: { acl, ephemeral: true } };
         const done = await (stat === null
-          ? createWithParents(operations, [node], { acl, container: true }).catch(unless([NodeExists], null))
+          ? createWithParents(operations, [node], { acl, containers: this.#containers }).catch(
+              unless([NodeExists], null),
+            )
           : operations.setData(path, data, stat.version).catch(unless([NoNode, BadVersion], null)));
         if (done === null) continue;
         this.#written = data;

@@ -27,6 +27,8 @@ export function uniqueId(zk: ZooKeeper): string {
 
 /** The names of sequential nodes, sorted by their numbers alone. */
 export function inOrder(names: readonly string[]): string[] {
-  const numbered = names.filter((name) => /\d{10}$/.test(name));
-  return numbered.sort((a, b) => (a.slice(-10) < b.slice(-10) ? -1 : 1));
+  const numbered = names.flatMap((name) =>
+    /^\d{10}$/.test(name.slice(-10)) ? { name, number: Number(name.slice(-10)) } : [],
+  );
+  return numbered.sort((a, b) => a.number - b.number).map(({ name }) => name);
 }

@@ -19,7 +19,7 @@ const ITEM = /^qn-\d{10}$/;
 /** Appends an item. After an error with `outcomeUnknown`, the item may have been added or not. */
 export async function enqueue(zk: ZooKeeper, path: string, data: Data, options: RecipeOptions = {}): Promise<void> {
   const creation = { acl: options.acl ?? OPEN_ACL, sequential: true, parents: true };
-  await under(zk, callLimit(zk, options)).create(childPath(path, PREFIX), data, creation);
+  await zk.with({ ...options, retry: true }).create(childPath(path, PREFIX), data, creation);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
 import { areCollected } from "../../testing/support/are-collected.ts";
-import { ClientClosed, LeaseLost, OperationTimeout, type ZooKeeper } from "../index.ts";
+import { ClientClosed, CREATOR_ALL_ACL, LeaseLost, OpCode, OperationTimeout, type ZooKeeper } from "../index.ts";
 import {
   acquireLock,
   acquireLocks,
@@ -99,7 +99,30 @@ describe("locks", () => {
     await ensemble.advance("3 min");
     // The engine may still refer to the last one.
     expect((await areCollected(references)).filter((is) => !is).length).toBeLessThan(2);
-    expect(await ensemble.tree()).toEqual({});
+    expect(await ensemble.tree()).toEqual({ "/locks": null });
+  });
+
+  test("a burst of contenders in one client lists the queue about once for each grant", async (t) => {
+    const ensemble = await TestEnsemble.for(t);
+    let listings = 0;
+    const zk = ensemble.connect({
+      observer: { requested: ({ op }) => (listings += Number(op === OpCode.getChildren)) },
+    });
+    await ensurePath(zk, "/lock");
+    await Promise.all(Array.from({ length: 100 }, () => withLock(zk, "/lock", () => {})));
+    expect(listings).toBeLessThan(110);
+  });
+
+  test("a waiter behind a node that it may not read is woken, even beside a cache of the lock", async (t) => {
+    const ensemble = await TestEnsemble.for(t);
+    const [holder, waiter] = [ensemble.connect(), ensemble.connect()];
+    await Promise.all([holder.addAuth("digest", "ann:x"), ensurePath(holder, "/lock")]);
+    const lease = await acquireLock(holder, "/lock", { acl: CREATOR_ALL_ACL });
+    await TreeCache.of(waiter, "/lock");
+    const next = acquireLock(waiter, "/lock");
+    expect(await settled(ensemble, next)).toBe("waits");
+    await lease.release();
+    expect(await settled(ensemble, next)).toMatchObject({ state: "holding" });
   });
 
   test("if the connection is lost while a lock is requested, there is only one place in the queue", async (t) => {

@@ -23,7 +23,7 @@ export async function acquirePermit(
   const call = callLimit(zk, options);
   for (;;) {
     // One client at a time waits among the leases. Curator counts all nodes there, so a second would block it for ever.
-    const first = await contend(zk, { path: childPath(path, "locks"), names: ["lock-"], acl }, call);
+    const first = await contend(zk, { path: childPath(path, "locks"), names: ["lock-"], acl, containers: 2 }, call);
     const { lost } = first;
     try {
       const contest = { path: childPath(path, "leases"), names: ["lease-"], blocks: isLease, permits, acl } as const;

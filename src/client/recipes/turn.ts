@@ -11,7 +11,7 @@ import type { Stat } from "../replies.ts";
 import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import { inOrder } from "./nodes.ts";
-import { Changes } from "./waiting.ts";
+import { Changes, workLimit } from "./waiting.ts";
 
 export interface QueueRules {
   /** Parent of the contenders' nodes. */
@@ -32,14 +32,14 @@ export function isContender(name: string, { ephemeralOwner }: Stat): boolean {
 }
 
 /**
- * @param prefix of all names that this contender has ever used
+ * @param prefix of all names that this contender has ever used, if an earlier create may have left a node
  * @param own the names of its nodes, in order
  * @returns "displaced" if its nodes in the queue are not exactly these
  */
 export async function awaitTurn(
   zk: ZooKeeper,
   { path, blocks = () => true, permits = 1, triesOnce = false }: QueueRules,
-  prefix: string,
+  prefix: string | null,
   own: readonly string[],
   limit: Limit,
 ): Promise<"turn" | "taken" | "displaced"> {
@@ -47,15 +47,14 @@ export async function awaitTurn(
   let changes: Changes | undefined;
   try {
     for (;;) {
-      const queue = inOrder(
-        await under(zk, limit)
-          .getChildren(path)
-          .catch(unless([NoNode], [])),
-      );
-      if (queue.filter((name) => name.startsWith(prefix)).join() !== own.join()) return "displaced";
-      const ahead = queue.slice(0, queue.indexOf(own[0]!)).filter((name) => blocks(name) && !strangers.has(name));
+      const { names, places } = await limit.race(queueOf(zk, path), path);
+      const hasStrays = prefix !== null && names.filter((name) => name.startsWith(prefix)).length > own.length;
+      if (hasStrays || !own.every((name) => places.has(name))) return "displaced";
+      const ahead: string[] = [];
+      for (let place = places.get(own[0]!)! - 1; place >= 0 && ahead.length < permits; place--)
+        if (blocks(names[place]!) && !strangers.has(names[place]!)) ahead.push(names[place]!);
       if (ahead.length < permits) return "turn";
-      const last = ahead.at(-1)!;
+      const last = ahead[0]!;
       const outcome = permits > 1 ? "unwatched" : await awaitChange(zk, path, last, triesOnce, limit);
       if (outcome === "stranger") strangers.add(last);
       if (outcome !== "unwatched") continue;
@@ -66,6 +65,36 @@ export async function awaitTurn(
   } finally {
     changes?.close();
   }
+}
+
+interface Queue {
+  readonly names: readonly string[];
+  readonly places: ReadonlyMap<string, number>;
+}
+
+const listings = new WeakMap<ZooKeeper, Map<string, Promise<Queue>>>();
+
+/**
+ * The contenders of one client share a listing that is not answered yet: it reflects every reply and event that the
+ * client has seen. Otherwise a burst of a thousand would list a thousand names a thousand times.
+ */
+function queueOf(zk: ZooKeeper, path: string): Promise<Queue> {
+  const byPath = listings.get(zk) ?? new Map<string, Promise<Queue>>();
+  const known = byPath.get(path);
+  if (known !== undefined) return known;
+  const listed = (children: readonly string[]): Queue => {
+    byPath.delete(path);
+    const names = inOrder(children);
+    return { names, places: new Map(names.map((name, place) => [name, place])) };
+  };
+  const queue = under(zk, workLimit(zk))
+    .getChildren(path)
+    .then(listed, (error: unknown) => {
+      byPath.delete(path);
+      return listed(unless([NoNode], [])(error));
+    });
+  listings.set(zk, byPath.set(path, queue));
+  return queue;
 }
 
 /** Watches with `getData`: `exists` would leave a watch for ever on a node that is gone. */

@@ -20,9 +20,9 @@ const TRANSIENT: readonly number[] = [
   ErrorCode.THROTTLEDOP,
 ];
 
-/** The limit of a call by the application. Its requests wait for a connection. */
+/** The limit of a call by the application. Its requests wait for a connection, and it goes on in a new session. */
 export function callLimit(zk: ZooKeeper, options: Limits): Limit {
-  return new Limit(zk, { ...options, retry: true });
+  return new Limit(zk, { ...options, retry: true, anySession: true });
 }
 
 /** The limit of work that ends only if it is cancelled, or with the call that it is part of. */

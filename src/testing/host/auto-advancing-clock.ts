@@ -54,6 +54,7 @@ export class AutoAdvancingClock extends VirtualClock {
   /** From now on, a recipe under way keeps neither the clock nor the process running. */
   abandonWaits(): void {
     this.#stopped = true;
+    this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
     this.disturb();
   }
 
@@ -93,7 +94,7 @@ export class AutoAdvancingClock extends VirtualClock {
   }
 
   async #pass(): Promise<void> {
-    this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
+    if (!this.#stopped) this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
     try {
       for (;;) {
         this.#atOnce();
@@ -145,6 +146,9 @@ export class AutoAdvancingClock extends VirtualClock {
     const clients = [...this.#clients];
     if (clients.some(({ pending }) => pending)) return this.#patienceEndsMs;
     const waits = this.#servesWaits && !this.#stopped ? clients.flatMap((client) => [...client.waits]) : [];
+    const sleep = waits.find(({ isSleep }) => isSleep);
+    // A timer that is due has a moment to fire, even if rounding has put it just after its wait.
+    if (sleep !== undefined) return Math.max(sleep.untilMs, this.nowMs) + 1e-6;
     if (waits.length !== this.#waits.length || waits.some((wait, index) => wait !== this.#waits[index])) {
       this.disturb();
       this.#waits = waits;
