@@ -101,7 +101,7 @@ class Writer {
   #written: Promise<void> = Promise.resolve();
 
   constructor(port: number) {
-    this.#zk = connect(`127.0.0.1:${port}`);
+    this.#zk = connect(`127.0.0.1:${port}`, { renewSession: false, localExpiry: false });
   }
 
   async start(): Promise<void> {

@@ -74,7 +74,8 @@ async function reconfigured({ cluster }: NemesisContext, changed: Machine, chang
   const { time, network } = cluster;
   const routes = await network.openClientLinks();
   const addresses = routes.links.flatMap(({ to, address }) => (to === changed.id ? [] : [address])).join(",");
-  const open = () => connect(addresses, { world: cluster.clientWorld(addresses) });
+  const open = () =>
+    connect(addresses, { renewSession: false, localExpiry: false, world: cluster.clientWorld(addresses) });
   const untilMs = time.nowMs() + CHANGED_WITHIN_MS;
   let zk = open();
   try {

@@ -61,7 +61,7 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   const settings = settingsFor(port!);
   await using ensemble = await startEnsemble({ servers: 1, settings });
   const get = (path: string, headers = {}) => fetch(`http://127.0.0.1:${port}${path}`, { headers });
-  const zk = connect(ensemble.addresses);
+  const zk = connect(ensemble.addresses, { renewSession: false });
   await zk.create("/a", "1");
 
   const ready = await get("/readyz");

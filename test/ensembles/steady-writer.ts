@@ -25,7 +25,7 @@ export class SteadyWriter {
 
   private constructor(addresses: string, name: string, timeoutMs: number) {
     this.name = name;
-    this.zk = connect(addresses, { sessionTimeoutMs: timeoutMs });
+    this.zk = connect(addresses, { sessionTimeoutMs: timeoutMs, renewSession: false, localExpiry: false });
   }
 
   /** The session owns the ephemeral node /alive-NAME; writes are below /load. */

@@ -91,10 +91,11 @@ class Holders {
       if (granted === null) return;
       if (isBehindHidden) this.#demandGone(ahead);
       const removals = add(granted);
-      this.#stage.keep(() => {
+      const release = this.#stage.keep(() => {
         for (const remove of removals) remove();
         return granted.release();
       });
+      this.#stage.later(release);
     };
     this.#stage.call(zk, timeoutMs, work, { done, failed: () => this.waiting-- });
   }
@@ -126,8 +127,8 @@ async function intrudeOn(
   const remove = async (zk: Operations) => {
     for (const name of await zk.getChildren(path)) if (name.startsWith(prefix)) await zk.deleteAll(`${path}/${name}`);
   };
-  stage.keep(async () => void stage.witness(remove));
-  return [await zk.create(`${path}/${prefix}`, null, { acl: UNREADABLE, ephemeral: true, sequential: true })];
+  const created = zk.create(`${path}/${prefix}`, null, { acl: UNREADABLE, ephemeral: true, sequential: true });
+  return [await created.finally(() => stage.later(stage.keep(async () => void stage.witness(remove))))];
 }
 
 export function lockModel(stage: Stage): RecipeModel {

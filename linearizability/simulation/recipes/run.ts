@@ -9,7 +9,7 @@ import type { SimulatedCluster } from "../simulated-cluster.ts";
 import { type RecipeModel, Stage } from "./stage.ts";
 
 const ACTORS = 3;
-const MOST_COMMANDS = 80;
+const MOST_COMMANDS = 200;
 const MOST_STRIKES = 10;
 const FAULT_MS = 8000;
 const SESSION_MS = 1500;
@@ -59,7 +59,7 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   );
   const restart = actor.map((a) => command(`restart(${a})`, ({ stage }) => stage.restart(stage.actors[a]!)));
   const cut = fc
-    .tuple(actor, fc.constantFrom(...Object.keys(CUTS)), fc.constantFrom(5, 100, 700, 1300, 2500))
+    .tuple(actor, fc.constantFrom(...Object.keys(CUTS)), fc.constantFrom(5, 5, 50, 100, 700, 1300, 2500))
     .map(([a, kind, ms]) =>
       command(`cut(${a}, ${kind}, ${ms})`, ({ stage, context }) => {
         const { links } = stage.actors[a]!.links;
@@ -99,7 +99,7 @@ function scheduleFor(seed: number, strikes: number): Schedule {
   return {
     ...drawn,
     ...{ workloads: [], lasting: null, restores: false, checksTraces: false, faultMs: FAULT_MS, load: 0.02 },
-    tickTimeMs: Math.min(drawn.tickTimeMs, SESSION_MS / 3),
+    tickTimeMs: Math.min(drawn.tickTimeMs, SESSION_MS / 10),
     strikes: chosen.slice(0, strikes).map((strike) => ({ ...strike, atMs: (strike.atMs / drawn.faultMs) * FAULT_MS })),
   };
 }

@@ -219,6 +219,11 @@ export class Stage {
     return once;
   }
 
+  /** Mostly soon, so that a queue moves on; sometimes only after a session timeout. */
+  later(action: () => void): void {
+    void this.sleep(this.#random.pick([0, 5, 50, 50, 300, 300, 2 * this.sessionMs])).then(action);
+  }
+
   /** Ends all calls and releases everything. With the clients still connected, nothing of the recipes may remain. */
   async close(): Promise<void> {
     await this.eventually("NoWaitPastDeadline", () => {

@@ -86,7 +86,7 @@ async function restoreTo(to: string, zxid: Zxid, database: Database, subtree: st
 
 async function restoreInto(hosts: string, { tree }: Database, subtree: string, options: Options): Promise<void> {
   const file = options.clientConfiguration;
-  await using zk = connect(hosts, file === undefined ? {} : readClientConfiguration(file));
+  await using zk = connect(hosts, { ...(file !== undefined && readClientConfiguration(file)), renewSession: false });
   if (options.auth !== undefined) {
     const [scheme = "", ...credentials] = options.auth.split(":");
     await zk.addAuth(scheme, credentials.join(":"));
