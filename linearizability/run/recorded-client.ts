@@ -38,6 +38,7 @@ interface Call {
   readonly t: number;
   readonly op: Operation["op"];
   readonly args: Arguments;
+  readonly result: (value: never) => Result;
   pending: Pending | null;
 }
 
@@ -49,10 +50,8 @@ interface Pending {
   readonly call: Call | null;
   /** Connection and server to which it was sent; null while it waits for a connection. */
   sent: { readonly conn: number; readonly server: number } | null;
-  /** Whether its promise was rejected, which a limit does before the reply. */
-  rejected?: true;
   /** Set when the reply has arrived and only its value is missing. */
-  fill: ((outcome: { readonly res: Result } | { readonly error: unknown }) => void) | null;
+  fill: ((outcome: { readonly value: unknown } | { readonly error: unknown }) => void) | null;
 }
 
 const EVENTS: Readonly<Partial<Record<WatchedEvent["type"], WatchEvent["type"]>>> = {
@@ -91,6 +90,8 @@ export class RecordedClient {
   #call: Call | null = null;
   /** The call whose request has just failed, which the client may now make again. */
   #failed: Call | null = null;
+  /** The operation whose reply has arrived last. */
+  #answered: Pending | null = null;
   #server = 0;
   #vanished = false;
   /** The invalid answer that the client has just reported, if any. */
@@ -104,6 +105,7 @@ export class RecordedClient {
     const observer: ClientObserver = {
       requested: (request) => this.#requested(request),
       replied: (reply) => this.#replied(reply),
+      ignored: (outcome) => this.#answered?.fill?.(outcome),
       notified: (event, zxid, connection) => this.#notified(event, zxid, connection),
       stateChanged: (state, connection) => this.#stateChanged(state, connection),
     };
@@ -153,7 +155,7 @@ export class RecordedClient {
 
   #run<T>(op: Operation["op"], args: Arguments, call: () => Promise<T>, result: (value: T) => Result): Promise<T> {
     const outer = this.#call;
-    const current: Call = { t: this.#recorder.now(), op, args, pending: null };
+    const current: Call = { t: this.#recorder.now(), op, args, result, pending: null };
     this.#call = current;
     let promise: Promise<T>;
     try {
@@ -165,11 +167,8 @@ export class RecordedClient {
     if (current.pending === null) return promise;
     // Registered first, so that the answer is recorded before the application reacts to it.
     promise.then(
-      (value) => current.pending?.fill?.({ res: result(value) }),
-      (error: unknown) => {
-        current.pending!.rejected = true;
-        current.pending!.fill?.({ error });
-      },
+      (value) => current.pending?.fill?.({ value }),
+      (error: unknown) => current.pending?.fill?.({ error }),
     );
     return promise;
   }
@@ -223,13 +222,10 @@ export class RecordedClient {
     const fill = this.#recorder.reserve();
     const ok = (res: Result): void => fill({ kind: "ok", ...completion, ...answered, res });
     if (pending.own) return ok({});
-    // The caller has given up, so the client has dropped the value.
-    const unknown = (): void => fill({ kind: "info", ...completion, zxid: -1, ...answered, err: "OPERATIONTIMEOUT" });
-    if (pending.rejected) return unknown();
+    this.#answered = pending;
     pending.fill = (outcome) => {
-      if ("res" in outcome) ok(outcome.res);
-      else if (!(outcome.error instanceof ZooKeeperError) || outcome.error.code === ErrorCode.OPERATIONTIMEOUT)
-        unknown();
+      pending.fill = null;
+      if ("value" in outcome) ok(pending.call!.result(outcome.value as never));
       else fill({ kind: "fail", ...completion, ...answered, ...failure(outcome.error) } as Line);
     };
   }

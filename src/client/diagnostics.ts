@@ -51,6 +51,7 @@ export function diagnosticsObserver(nowMs: () => number, own: ClientObserver | u
     get replied() {
       return own?.replied !== undefined || startedMs.size > 0 ? replied : undefined;
     },
+    ignored: (outcome) => own?.ignored?.(outcome),
     notified: (...told) => own?.notified?.(...told),
     stateChanged: (state, connection) => {
       own?.stateChanged?.(state, connection);

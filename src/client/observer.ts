@@ -41,6 +41,8 @@ export interface ReplyInfo extends RequestInfo {
 export interface ClientObserver {
   readonly requested?: ((request: RequestInfo) => void) | undefined;
   readonly replied?: ((reply: ReplyInfo) => void) | undefined;
+  /** Follows `replied` if the call has given up before: what its promise would have got. */
+  ignored?(outcome: { readonly value: unknown } | { readonly error: unknown }): void;
   /** `zxid` is from the header: the txn that caused the event, or -1 from servers before 3.9. */
   notified?(event: WatchedEvent, zxid: number, connection: ConnectionInfo): void;
   /** The chart's state: "connecting", "connected", "readOnly", "disconnected", "closing", "closed", "expired", "authFailed". */

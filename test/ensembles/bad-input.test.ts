@@ -17,12 +17,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import type { ZooKeeper } from "../../src/client/index.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { Random } from "../../src/testing/random.ts";
 import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
+import { connect } from "./one-session.ts";
 
 const { BADARGUMENTS, MARSHALLINGERROR, NONODE } = ErrorCode;
 

@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 const SETTINGS = ["reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes"];
 const OBSERVER = "server.9=127.0.0.1:1:2:observer;127.0.0.1:3";

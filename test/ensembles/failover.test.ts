@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
 const LEADER_KILLS = Number(process.env["LEADER_KILLS"] ?? 3);

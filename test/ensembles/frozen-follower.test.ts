@@ -3,8 +3,9 @@ import { writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { ConnectionLoss, connect, SessionExpired } from "../../src/client/index.ts";
+import { ConnectionLoss, SessionExpired } from "../../src/client/index.ts";
 import { sessionPassword } from "../../src/common/protocol/session-password.ts";
+import { connect } from "./one-session.ts";
 
 test.for(["the same leader", "a new leader"])("an old write does not return under %s", async (under) => {
   await using ensemble = await startEnsemble({

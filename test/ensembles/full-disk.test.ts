@@ -7,7 +7,7 @@ import { fillDisk, freeDisk } from "../../linearizability/cluster/disk/fill-disk
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
 const mayMount = process.platform === "linux" && process.getuid?.() === 0 && tmpfsMounts();

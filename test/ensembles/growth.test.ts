@@ -5,9 +5,9 @@ import { expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
 import { ABSURD_EPOCH, absurdVote, followerInfo } from "../../src/testing/support/invalid-messages.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
+import { connect } from "./one-session.ts";
 
 const PATIENCE = { timeout: 120_000 };
 

@@ -1,7 +1,8 @@
 /** Every server can read acknowledged data again, however large it is and whatever jute.maxbuffer is now. */
 import { expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import type { ZooKeeper } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 const EPHEMERALS = 3000;
 const OPS_OF_MULTI = 500;

@@ -10,7 +10,7 @@ import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { SUPER_LOGIN, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
 const lead = (...args: string[]) => zoetrope("lead", "--auth", `digest:${SUPER_LOGIN}`, ...args);

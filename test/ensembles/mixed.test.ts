@@ -3,7 +3,8 @@ import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { connect, type WatchedEvent } from "../../src/client/index.ts";
+import type { WatchedEvent } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 describe.skipIf(apacheClassPath === null)(
   `beside Apache ZooKeeper${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,

@@ -7,7 +7,8 @@ import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
-import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import type { ZooKeeper } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 function clientOf(port: number): ZooKeeper {
   const zk = connect(`127.0.0.1:${port}`, { sessionTimeoutMs: 8000 });

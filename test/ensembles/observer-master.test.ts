@@ -9,7 +9,8 @@ import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { connect, type ZooKeeper } from "../../src/client/index.ts";
+import type { ZooKeeper } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 /** Servers 1 to 3 vote; 1 serves observers, 4 observes. Server 1 cannot be the first leader. */
 async function ensembleOf(voters: ServerKind, observer: ServerKind): Promise<Ensemble> {

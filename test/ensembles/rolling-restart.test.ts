@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { connect } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
 /** Each client knows only one server, which must be back within this time. */

@@ -2,7 +2,8 @@
 
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
-import { ConnectionLoss, connect, type ZooKeeper } from "../../src/client/index.ts";
+import { ConnectionLoss, type ZooKeeper } from "../../src/client/index.ts";
+import { connect } from "./one-session.ts";
 
 /** Number of concurrent writes, so that some are in progress at every crash. */
 const DEPTH = 8;
@@ -25,7 +26,7 @@ export class SteadyWriter {
 
   private constructor(addresses: string, name: string, timeoutMs: number) {
     this.name = name;
-    this.zk = connect(addresses, { sessionTimeoutMs: timeoutMs, renewSession: false, localExpiry: false });
+    this.zk = connect(addresses, { sessionTimeoutMs: timeoutMs });
   }
 
   /** The session owns the ephemeral node /alive-NAME; writes are below /load. */

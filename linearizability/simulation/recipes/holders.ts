@@ -95,7 +95,7 @@ class Holders {
         for (const remove of removals) remove();
         return granted.release();
       });
-      this.#stage.later(release);
+      this.#stage.later(release, zk);
     };
     this.#stage.call(zk, timeoutMs, work, { done, failed: () => this.waiting-- });
   }

@@ -219,9 +219,13 @@ export class Stage {
     return once;
   }
 
-  /** Mostly soon, so that a queue moves on; sometimes only after a session timeout. */
-  later(action: () => void): void {
-    void this.sleep(this.#random.pick([0, 5, 50, 50, 300, 300, 2 * this.sessionMs])).then(action);
+  /** Mostly soon, so that a queue moves on. Sometimes after a session timeout, for which the client may be cut off. */
+  later(action: () => void, zk?: ZooKeeper): void {
+    const ms = this.#random.pick([0, 5, 50, 50, 300, 300, 300, 1.5 * this.sessionMs]);
+    const isCut = ms > this.sessionMs && this.#random.chance(0.5);
+    const links = isCut ? (this.actors.find((actor) => actor.zk === zk)?.links.links ?? []) : [];
+    const lifts = links.flatMap(({ forth, back }) => [forth, back].map((wire) => wire.disturb({ hold: true })));
+    void this.sleep(ms).then(() => [...lifts, action].forEach((end) => void end()));
   }
 
   /** Ends all calls and releases everything. With the clients still connected, nothing of the recipes may remain. */

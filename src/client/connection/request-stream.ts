@@ -105,6 +105,10 @@ export class RequestStream {
   /** The requests with limits in that write. */
   #limited: Request[] = [];
   readonly #completions: Completions;
+  readonly #ignoring: Completions = {
+    resolve: (_, value) => this.#observer?.ignored?.({ value }),
+    reject: (_, error) => this.#observer?.ignored?.({ error: error() }),
+  };
   readonly #renews: boolean;
   readonly #holdsRequests: boolean;
 
@@ -161,6 +165,7 @@ export class RequestStream {
         detach: limit.onOver(() => this.#abandon(request, limit)),
         frame: undefined,
         attempts: 0,
+        isAbandoned: false,
       };
     }
     request.batch = this.#batch;
@@ -177,6 +182,7 @@ export class RequestStream {
   #abandon(request: Request, limit: Limit): void {
     const outcomeUnknown = this.#wasSent(request) && isWrite(request);
     request.watcher = null;
+    request.limited!.isAbandoned = true;
     this.#completions.reject(request, () => limit.error(pathOf(request), outcomeUnknown));
   }
 
@@ -287,7 +293,7 @@ export class RequestStream {
   }
 
   #settle(request: Request, err: number, value: unknown): void {
-    const completions = this.#completions;
+    const completions = request.limited?.isAbandoned ? this.#ignoring : this.#completions;
     request.limited?.detach();
     if (err !== ErrorCode.OK) {
       if (err === ErrorCode.NONODE && request.op === OpCode.exists) completions.resolve(request, null);

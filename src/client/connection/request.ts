@@ -26,6 +26,8 @@ export interface Limited {
   /** Kept after it was sent, for another attempt. */
   frame: Buffer | undefined;
   attempts: number;
+  /** Whether its promise was rejected because of the limit. */
+  isAbandoned: boolean;
 }
 
 export class Request {
