@@ -38,6 +38,11 @@ export default createMachine({
             "target": "#client-connection.disconnected"
           }
         ],
+        "EXPIRY_PASSED": [
+          {
+            "target": "#client-connection.expired"
+          }
+        ],
         "CLOSE_REQUESTED": [
           {
             "target": "#client-connection.closed"
@@ -161,8 +166,12 @@ export default createMachine({
       "description": "The session is served: requests are sent, replies and watch events arrive.",
       "initial": "beating",
       "entry": [
+        "expiry.stop",
         "state.announce",
         "session.resume"
+      ],
+      "exit": [
+        "expiry.start"
       ],
       "on": {
         "SERVERS_CHANGED": [
@@ -259,8 +268,12 @@ export default createMachine({
       "description": "The server has no quorum and only answers reads. The client looks for another server that accepts writes.",
       "initial": "searching",
       "entry": [
+        "expiry.stop",
         "state.announce",
         "session.resume"
+      ],
+      "exit": [
+        "expiry.start"
       ],
       "on": {
         "WRITABLE_SERVER_FOUND": [
@@ -379,6 +392,11 @@ export default createMachine({
             "target": "#client-connection.connecting"
           }
         ],
+        "EXPIRY_PASSED": [
+          {
+            "target": "#client-connection.expired"
+          }
+        ],
         "CLOSE_REQUESTED": [
           {
             "target": "#client-connection.closed"
@@ -397,6 +415,7 @@ export default createMachine({
       "id": "client-connection.closing",
       "description": "closeSession is sent. Replies to earlier requests still arrive.",
       "entry": [
+        "expiry.stop",
         "closeSession.send"
       ],
       "on": {
@@ -467,6 +486,7 @@ export default createMachine({
       "id": "client-connection.closed",
       "description": "The application has closed the session.",
       "entry": [
+        "expiry.stop",
         "socket.drop",
         "requests.fail CLOSING",
         "state.announce"
@@ -486,13 +506,22 @@ export default createMachine({
     },
     "expired": {
       "id": "client-connection.expired",
-      "description": "The session has expired; its ephemeral nodes and watches are deleted.",
+      "description": "A server has refused the session, or none has answered for 4T/3. Its ephemeral nodes and watches are lost.",
       "entry": [
+        "expiry.stop",
         "socket.drop",
         "requests.fail SESSIONEXPIRED",
         "state.announce"
       ],
       "on": {
+        "RENEWAL_REQUESTED": [
+          {
+            "target": "#client-connection.disconnected",
+            "actions": [
+              "session.forget"
+            ]
+          }
+        ],
         "CLOSE_REQUESTED": [
           {
             "target": "#client-connection.closed"
@@ -511,6 +540,7 @@ export default createMachine({
       "id": "client-connection.authFailed",
       "description": "A server has refused the credentials. Further requests would run without them.",
       "entry": [
+        "expiry.stop",
         "socket.drop",
         "requests.fail AUTHFAILED",
         "state.announce"

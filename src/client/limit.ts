@@ -109,16 +109,17 @@ export class Limit {
     if (ended.aborted) throw errorFor(ended.reason.code, path);
   }
 
-  /** Settles like the promise, unless the limit is over or the client ends first. */
-  async race<T>(promise: T | Promise<T>, path: string | null): Promise<T> {
+  /** Settles like the promise, unless the limit is over or the client ends first. A closing client still gets `answers`. */
+  async race<T>(promise: T | Promise<T>, path: string | null, { answers = false } = {}): Promise<T> {
     const stops: (() => void)[] = [];
     try {
       const outcome = await new Promise<T | typeof OVER>((resolve, reject) => {
         const { ended } = this.#client;
         const over = () => resolve(OVER);
         Promise.resolve(promise).then(resolve, reject);
-        if (this.isOver || ended.aborted) over();
-        else stops.push(this.onOver(over), onAbort(ended, over));
+        if (this.isOver || (ended.aborted && !answers)) return over();
+        stops.push(this.onOver(over));
+        if (!answers) stops.push(onAbort(ended, over));
       });
       if (outcome === OVER) this.check(path);
       return outcome as T;

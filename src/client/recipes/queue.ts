@@ -52,10 +52,9 @@ async function take(zk: ZooKeeper, item: string, call: Limit, options: RecipeOpt
   // Without the caller's limit, so that its answer is known. The connection has just answered, so it is sent at once.
   const deleted = zk.delete(item).then(() => true, unless([NoNode, NotEmpty], false));
   try {
-    return (await call.race(deleted, item)) ? data : undefined;
-  } catch {
-    // A client that is closed still gets the answer.
-    if (!call.isOver) return (await deleted) ? data : undefined;
+    return (await call.race(deleted, item, { answers: true })) ? data : undefined;
+  } catch (error) {
+    if (!call.isOver) throw error;
     // Not repeated if its answer is lost: another client may have taken the item again.
     const putBack = () => under(zk, workLimit(zk)).create(item, data, { acl: options.acl ?? acl });
     deleted.then((wasOurs) => (wasOurs ? putBack() : null)).catch(() => {});
