@@ -126,9 +126,10 @@ export class World extends SimEnsemble {
   }
 }
 
-/** Clients use microtasks; a few rounds are sufficient for chained promises. */
+/** A callback that a promise callback passes to nextTick runs only when no promise callback is left. */
 async function settled(): Promise<void> {
-  for (let i = 0; i < 4; i++) await Promise.resolve();
+  await Promise.resolve();
+  await new Promise((resolve) => process.nextTick(resolve));
 }
 
 export function configOf(id: number, members: readonly number[], options: Omit<WorldOptions, "seed">): ServerConfig {

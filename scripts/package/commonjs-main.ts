@@ -1,3 +1,12 @@
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeCommonJs } from "./commonjs.ts";
 
-await writeCommonJs();
+const command = commandLine(
+  "npm run prepack --",
+  "Writes the types and the CommonJS modules of the package to build/.",
+);
+
+await runTool(command, async () => {
+  await writeCommonJs();
+  return 0;
+});
