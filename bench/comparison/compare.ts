@@ -7,7 +7,7 @@ import type { Change } from "../results.ts";
 import { HEADLINES } from "./headlines.ts";
 import { type LookOptions, lookAt, type Measured, type Sides } from "./in-turns.ts";
 import { lookAtStarts } from "./starts.ts";
-import { confirms, type Estimate, isSettled, judge, pooled } from "./statistics.ts";
+import { type Estimate, isSettled, judge, judgeBoth, pooled } from "./statistics.ts";
 
 export interface CompareOptions extends Pick<LookOptions, "dataDir" | "doing"> {
   /** Total time in ms. */
@@ -61,10 +61,6 @@ function isSuspicious(estimate: Estimate): boolean {
   return verdict === "slower" || verdict === "faster";
 }
 
-/** Combines both measurements. A change that the second does not confirm is not reported. */
 function both(first: Change, second: Measured): Change {
-  const estimate = pooled([first, second]);
-  const verdict = judge(estimate);
-  const isChange = verdict === "slower" || verdict === "faster";
-  return { ...first, ...estimate, verdict: isChange && !confirms(second, verdict) ? "same" : verdict };
+  return { ...first, ...pooled([first, second]), verdict: judgeBoth(first, second) };
 }

@@ -20,7 +20,7 @@ export function cells(change: Change): string[] {
     value(before, change),
     changeText(change),
     `± ${sureTo(change)}`,
-    verdict.toUpperCase().replace("SAME", ""),
+    verdict === "same" ? "unchanged" : verdict.toUpperCase(),
   ];
 }
 
@@ -52,7 +52,7 @@ export function conclusionOf(changes: readonly Change[]): { readonly exitCode: 0
   if (undecided.length > 0) {
     const names = undecided.map(({ name }) => name).join(", ");
     lines.push(
-      `UNDECIDED: other work on this machine left too little time to rule out a slowdown of 10 % of ${names}. --minutes gives it more.`,
+      `UNDECIDED: other work on this machine left too little time to rule out a change of 10 % of ${names}. --minutes gives it more.`,
     );
   }
   if (lines.length === 0) lines.push("No cost has changed by 10 % or more.");

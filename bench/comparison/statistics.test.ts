@@ -1,7 +1,7 @@
 /** The statistics with simulated measurements: which changes are suspected, and which are not. */
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
-import { estimateOf, judge, pooled, type Verdict } from "./statistics.ts";
+import { estimateOf, judge, judgeBoth, pooled, type Verdict } from "./statistics.ts";
 
 function normal(random: Random): number {
   return Math.sqrt(-2 * Math.log(random.next())) * Math.cos(2 * Math.PI * random.next());
@@ -32,6 +32,19 @@ test("a slowdown of 10 % is suspected, unchanged code rarely is", () => {
 test("with too few turns the result is undecided", () => {
   expect(judge(estimateOf([]))).toBe("undecided");
   expect(judge(estimateOf([[0.5, 0.5]]))).toBe("undecided");
+});
+
+test("a figure is unchanged only if its whole range is within 10 %, in both directions", () => {
+  expect(judge({ change: -0.18, error: 0.085 })).toBe("undecided");
+  const estimates = [-0.3, -0.12, -0.06, 0, 0.06, 0.12, 0.3].flatMap((change) =>
+    [0.008, 0.03, 0.09].map((error) => ({ change, error })),
+  );
+  for (const first of estimates) {
+    for (const second of estimates) {
+      const { change, error } = pooled([first, second]);
+      if (judgeBoth(first, second) === "same") expect(Math.abs(change) + 2 * error).toBeLessThan(0.1);
+    }
+  }
 });
 
 test("two measurements are weighted by their precision", () => {

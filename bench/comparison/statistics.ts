@@ -15,7 +15,7 @@ const MUST_BE_NAMED = Math.log1p(0.1);
 const SUSPECTED_ERRORS = 3.3;
 /** In a second measurement on new servers, the change must show by itself with this many standard errors. */
 const CONFIRMED_ERRORS = 2.3;
-/** A slowdown of 10 % is excluded if it is this many standard errors away. */
+/** A change of 10 % is excluded if it is this many standard errors away. */
 const RULED_OUT_ERRORS = 2.3;
 /** With fewer blocks, their variation is unknown. */
 const FEWEST_BLOCKS = 5;
@@ -43,16 +43,28 @@ function doubtOf(blocks: number): number {
 
 export type Verdict = Change["verdict"];
 
-/** Result of a first measurement. Undecided: a slowdown of 10 % can be neither reported nor excluded yet. */
+/** Result of a first measurement. Undecided: a change of 10 %, either way, can be neither reported nor excluded yet. */
 export function judge({ change, error }: Estimate): Verdict {
   const log = Math.log1p(change);
   const size = Math.abs(log);
   if (size > Math.max(Math.log1p(LEAST_NAMED), SUSPECTED_ERRORS * error)) return log > 0 ? "slower" : "faster";
-  return log + RULED_OUT_ERRORS * error < MUST_BE_NAMED ? "same" : "undecided";
+  return isSmall({ change, error }) ? "same" : "undecided";
+}
+
+/** Verdict of two measurements together. A change that the second does not confirm needs more turns, unless it is small. */
+export function judgeBoth(first: Estimate, second: Estimate): Verdict {
+  const both = pooled([first, second]);
+  const verdict = judge(both);
+  if (verdict === "same" || verdict === "undecided" || confirms(second, verdict)) return verdict;
+  return isSmall(both) ? "same" : "undecided";
+}
+
+function isSmall({ change, error }: Estimate): boolean {
+  return Math.abs(Math.log1p(change)) + RULED_OUT_ERRORS * error < MUST_BE_NAMED;
 }
 
 /** Whether a second measurement shows the same change. */
-export function confirms({ change, error }: Estimate, suspected: Verdict): boolean {
+function confirms({ change, error }: Estimate, suspected: Verdict): boolean {
   const log = Math.log1p(change) * (suspected === "faster" ? -1 : 1);
   return log > Math.max(Math.log1p(LEAST_NAMED), CONFIRMED_ERRORS * error);
 }

@@ -17,7 +17,7 @@ export interface Picture {
   readonly placed: Placed;
 }
 
-const WIDE: Widths = { box: 240, label: 200 };
+export const WIDE: Widths = { box: 240, label: 200 };
 const NARROW: Widths = { box: 200, label: 165 };
 
 /** The whole chart if it fits; otherwise an overview, and a figure for each folded state. */

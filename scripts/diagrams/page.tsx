@@ -1,4 +1,4 @@
-/** A self-contained page with all charts, by role. */
+/** A page with all charts. It opens on the roles. */
 
 import type { VNode } from "preact";
 import { CHART_ROLES, type Chart } from "../../spec/charts.ts";
@@ -8,6 +8,7 @@ import { COVERAGE_SOURCES, type CoverageData, type CoverageSource, SOURCE_WORDS 
 import type { Picture } from "./draw.ts";
 import { anchorOf, type SpecFile, specAnchor } from "./spec-lines.ts";
 import { inLines, inlineSvg, SOURCE_INK, type SourceOf, SVG_PRELUDE } from "./svg.tsx";
+import { VIEWS, type View } from "./views.ts";
 
 export interface DrawnEntry {
   readonly chart: Chart;
@@ -25,6 +26,7 @@ nav a.inner { padding-left: 22px; font-size: 13.5px; color: #3d4a58; }
 nav a:hover { background: #dfe8f0; }
 main { padding: 8px 28px 60px; min-width: 0; }
 h1 { font-size: 26px; margin: 16px 0 4px; }
+section:first-of-type { margin-top: 8px; }
 section { margin-top: 44px; border-top: 1px solid #c9d3dc; padding-top: 8px; }
 section h2 { font-size: 22px; margin: 12px 0 0; }
 section h2 small { font-size: 13px; font-weight: normal; color: #5b6875; margin-left: 10px; }
@@ -33,6 +35,7 @@ h3 a { font-size: 13px; font-weight: normal; margin-left: 10px; color: #0b4f78; 
 p { margin: 4px 0 12px; max-width: 80ch; color: #3d4a58; }
 figure { margin: 10px 0 0; overflow-x: auto; }
 figure svg { display: block; }
+img { display: block; max-width: 100%; }
 svg a:hover text { text-decoration: underline; }
 pre { font-size: 12.5px; line-height: 1.45; overflow-x: auto; }
 pre i { font-style: normal; }
@@ -60,9 +63,11 @@ export function page(
       </svg>
       <nav>
         <strong>Charts</strong>
-        <a href="#how-to-read">How to read them</a>
+        <h2>Roles</h2>
+        {VIEWS.map(({ name, role }) => role !== "" && <a href={`#${name}`}>{name}</a>)}
         {shown.map(({ role, inRole }) => [<h2>{role}</h2>, inRole.map(links)])}
-        <h2>Source</h2>
+        <h2>More</h2>
+        <a href="#how-to-read">How to read the details</a>
         <a href="#spec">spec/</a>
       </nav>
       <main>
@@ -71,15 +76,16 @@ export function page(
           Generated from the charts in <code>spec/</code> by <code>npm run diagrams</code>. The same charts run in
           production, are explored by the model checker and are replayed from traces.
         </p>
+        {VIEWS.filter(({ role }) => role !== "").map(roleSection)}
+        {shown.map(({ inRole }) => inRole.map((entry) => section(entry, coverage, sourceOf)))}
         <div id="how-to-read">
-          <h3>How to read them</h3>
+          <h3>How to read the details</h3>
           <p>
             An event's colour says where it comes from: {listed(EVENT_SOURCES.map(sourceWords))}. A state's name leads
             to its lines in <code>spec/</code>.
           </p>
           {legend.map((picture) => figure(picture, () => undefined))}
         </div>
-        {shown.map(({ inRole }) => inRole.map((entry) => section(entry, coverage, sourceOf)))}
         <section id="spec">
           <h2>spec/</h2>
           {spec.map(specText)}
@@ -122,6 +128,20 @@ function nameOf({ figure: { path, root } }: Picture): string {
   return root.twin === undefined ? path : root.title;
 }
 
+function roleSection({ name, title }: View) {
+  return (
+    <section id={name}>
+      <h2>{name}</h2>
+      <p>
+        {title} <a href={`${name}.detail.svg`}>With everything.</a>
+      </p>
+      <a href={`${name}.svg`}>
+        <img src={`${name}.svg`} alt={`Overview of the ${name}`} />
+      </a>
+    </section>
+  );
+}
+
 function section({ chart, pictures: [overview, ...inner] }: DrawnEntry, coverage: CoverageData, sourceOf: SourceOf) {
   const { id } = chart.machine;
   const exported = Object.entries(FORMATS).map(([ending, name]) => <a href={`${id}.${ending}`}>{name}</a>);
@@ -134,6 +154,8 @@ function section({ chart, pictures: [overview, ...inner] }: DrawnEntry, coverage
       <p>
         {chart.title} To take along: {listed(exported)}.
       </p>
+      <img src={`${id}.svg`} alt={`Overview of ${id}`} />
+      <h3>In detail</h3>
       {coverageWords(id, coverage)}
       {overview && figure(overview, sourceOf)}
       {inner.map((picture) => (

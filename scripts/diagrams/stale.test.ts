@@ -8,6 +8,7 @@ import { drawMachine, MAX_WIDTH, type Picture } from "./draw.ts";
 import { COVERAGE_FILE, type DrawnFiles, drawnFiles } from "./files.ts";
 import { flaws } from "./legible.ts";
 import { FONT_SIZE } from "./text.ts";
+import { VIEWS } from "./views.ts";
 
 const DIRECTORY = join(import.meta.dirname, "../../docs/charts");
 const REMEDY = "docs/charts is stale: run `npm run diagrams` and commit what it draws";
@@ -58,6 +59,27 @@ describe("figures are legible: text fits, nothing overlaps, no line runs through
     expect(Math.min(...Object.values(FONT_SIZE))).toBeGreaterThanOrEqual(12);
   });
 });
+
+describe.for(VIEWS)("the overview of $name", (view) => {
+  test("fits 1280 × 720, and is legible", () => {
+    const placed = drawn.overviews.get(view)!;
+    expect([placed.width <= 1280, placed.height <= 720, flaws(placed)]).toEqual([true, true, []]);
+  });
+});
+
+test.for(VIEWS.filter(({ role }) => role !== ""))(
+  "the overview of the $name has all states of the role, and its phases in order",
+  (view) => {
+    const { states } = drawn.overviews.get(view)!;
+    expect(states.filter(({ state }) => state.figure !== undefined)).toEqual([]);
+    const phases = ["discovery", "synchronization", "broadcast"].map(
+      (phase) => states.find(({ state }) => state.path === `${view.role}.${phase}`)!,
+    );
+    const follow = (at: "x" | "y", size: "width" | "height") =>
+      phases.slice(1).every((phase, index) => phase[at] > phases[index]![at] + phases[index]![size]);
+    expect(follow("x", "width") || follow("y", "height")).toBe(true);
+  },
+);
 
 test("an illegible figure is detected", () => {
   const [picture] = drawn.legend;

@@ -32,6 +32,8 @@ const INK: Readonly<Record<Style, string>> = {
   only: "#a3195b",
   handler: "#7a3b00",
   hot: "#c07f1c",
+  name: "#16202c",
+  event: "#16202c",
 };
 
 /** Colours of events by their source. */
@@ -94,7 +96,7 @@ interface Links {
 
 /** A complete SVG file, beside the page with all charts. */
 export function standaloneSvg(placed: Placed, title: string, sourceOf: SourceOf): string {
-  const links = { figure: (path: string) => `${path}.svg`, page: "index.html", sourceOf };
+  const links = { figure: (name: string) => `index.html#${name}`, page: "index.html", sourceOf };
   return `${inLines(renderToString(svg(placed, title, SVG_PRELUDE, links)))}\n`;
 }
 
@@ -251,7 +253,7 @@ function label({ label: placed }: PlacedEdge) {
   return [rect(area, "label", 4), rows(all, area.x + LABEL_PADDING, area.y + LABEL_PADDING + 12)];
 }
 
-function dot({ x, y, width, height }: Rect) {
+export function dot({ x, y, width, height }: Rect) {
   return <circle class="dot" cx={n(x + width / 2)} cy={n(y + height / 2)} r={n(width / 2)} />;
 }
 
@@ -260,7 +262,7 @@ function fitted(x: number, y: number, width: number) {
   return { x: n(x), y: n(y), textLength: n(width), lengthAdjust: "spacingAndGlyphs" };
 }
 
-function word(text: string, style: Style, anchor: "middle" | "end", x: number, y: number) {
+export function word(text: string, style: Style, anchor: "middle" | "end", x: number, y: number) {
   return (
     <text class={style} text-anchor={anchor} {...fitted(x, y, widthOf(text, style))}>
       {text}
@@ -268,7 +270,7 @@ function word(text: string, style: Style, anchor: "middle" | "end", x: number, y
   );
 }
 
-function textLine({ spans, width }: Line, x: number, y: number) {
+export function textLine({ spans, width }: Line, x: number, y: number) {
   const only = spans.length === 1 ? spans[0] : undefined;
   return (
     <text class={only && classOf(only)} {...fitted(x, y, width)}>
@@ -285,7 +287,7 @@ function pill(area: Rect) {
   return [rect(area, "anywhere", 12), word(ANYWHERE, "note", "middle", area.x + area.width / 2, area.y + 16)];
 }
 
-function rect({ x, y, width, height }: Rect, style: string, radius?: number) {
+export function rect({ x, y, width, height }: Rect, style: string, radius?: number) {
   return <rect class={style} x={n(x)} y={n(y)} width={n(width)} height={n(height)} rx={radius} />;
 }
 
@@ -294,7 +296,7 @@ function inset({ x, y, width, height }: Rect, by: number): Rect {
 }
 
 /** An orthogonal line with rounded corners. */
-function rounded(points: readonly ElkPoint[]): string {
+export function rounded(points: readonly ElkPoint[]): string {
   const [first, ...rest] = points as readonly [ElkPoint, ...ElkPoint[]];
   let path = `M${n(first.x)} ${n(first.y)}`;
   let before = first;

@@ -16,7 +16,9 @@ export type Style =
   | "assignment"
   | "handler"
   | "hot"
-  | "only";
+  | "only"
+  | "name"
+  | "event";
 
 export interface Span {
   readonly text: string;
@@ -47,9 +49,11 @@ export const FONT_SIZE: Readonly<Record<Style, number>> = {
   handler: 12,
   hot: 12,
   only: 12,
+  name: 12,
+  event: 12,
 };
 
-export const BOLD: ReadonlySet<Style> = new Set<Style>(["title", "trigger"]);
+export const BOLD: ReadonlySet<Style> = new Set<Style>(["title", "trigger", "name"]);
 
 // biome-ignore format: a table of the characters from space to tilde
 const REGULAR = [

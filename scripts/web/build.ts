@@ -1,11 +1,11 @@
 /** Bundles a page of src/web into one self-contained HTML file. */
 
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Plugin } from "rolldown";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
+import { ROLE_FIGURES, SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
 import { htmlDocument } from "../../src/web/report/document.tsx";
 
@@ -40,10 +40,8 @@ function browserPlugin(): Plugin {
 }
 
 function figures(): Record<string, string> {
-  const files = readdirSync(CHARTS).filter(
-    (name) => name.endsWith(".svg") && SHOWN_CHARTS.some((chart) => name.startsWith(`${chart}.`)),
-  );
-  return Object.fromEntries(files.map((file) => [file.slice(0, -4), readFileSync(join(CHARTS, file), "utf8")]));
+  const names = [...SHOWN_CHARTS, ...Object.values(ROLE_FIGURES)];
+  return Object.fromEntries(names.map((name) => [name, readFileSync(join(CHARTS, `${name}.svg`), "utf8")]));
 }
 
 export interface Page {

@@ -1,8 +1,9 @@
 /** Picture of a chart with its active state highlighted. */
 import { useEffect, useRef } from "preact/hooks";
+import { ROLE_FIGURES } from "./state-texts.ts";
 
 export interface ChartViewProps {
-  /** SVG of each figure by name: "peer", "peer.leading". */
+  /** SVG of each figure by name: "peer", "leader". */
   readonly figures: Readonly<Record<string, string>>;
   readonly chart: string;
   /** Dotted path of the active state; "" if the chart has not started. */
@@ -11,13 +12,13 @@ export interface ChartViewProps {
 
 const LIT = `
 svg { display: block; }
-a { pointer-events: none; }
-.active > rect.state, .active > a > rect.state { fill: #fff3c4; stroke: #b26a00; stroke-width: 4; }
+.overview .active > rect.state { fill: #fff3c4; stroke: #b26a00; stroke-width: 3; }
+.overview .active > text { fill: #16202c; }
 `;
 
 export function ChartView({ figures, chart, state }: ChartViewProps) {
   const place = useRef<HTMLDivElement>(null);
-  const name = figureFor(figures, chart, state);
+  const name = (chart === "peer" && ROLE_FIGURES[state.split(".")[0] as string]) || chart;
   useEffect(() => {
     if (place.current === null) return;
     // A shadow tree, because the figures contain style rules that would affect the whole page.
@@ -27,7 +28,9 @@ export function ChartView({ figures, chart, state }: ChartViewProps) {
   useEffect(() => {
     const box = place.current;
     for (const drawn of box?.shadowRoot?.querySelectorAll("[data-state]") ?? []) {
-      drawn.classList.toggle("active", drawn.getAttribute("data-state")?.split(" ").includes(state) ?? false);
+      // The state itself, or the closed box that contains it.
+      const isAround = `${state}.`.startsWith(`${drawn.getAttribute("data-state")}.`);
+      drawn.classList.toggle("active", isAround && drawn.querySelector("rect.state") !== null);
     }
     const lit = box?.shadowRoot?.querySelector(".active")?.getBoundingClientRect();
     if (box === null || lit === undefined) return;
@@ -39,16 +42,4 @@ export function ChartView({ figures, chart, state }: ChartViewProps) {
     });
   }, [name, state, figures]);
   return <div class="chart" ref={place} role="img" aria-label={`${chart}: ${state || "not started"}`} />;
-}
-
-/** The figure that shows the state: the one of its innermost folded ancestor. */
-function figureFor(figures: Readonly<Record<string, string>>, chart: string, state: string): string {
-  const parts = state.split(".");
-  for (let length = parts.length - 1; length > 0; length--) {
-    const name = `${chart}.${parts.slice(0, length).join(".")}`;
-    if (name in figures) return name;
-  }
-  // Two states that are alike share a figure.
-  const shared = Object.keys(figures).find((name) => figures[name]?.includes(` ${state}">`));
-  return shared?.startsWith(`${chart}.`) ? shared : chart;
 }

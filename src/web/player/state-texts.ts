@@ -36,3 +36,10 @@ export function secondsText(ms: number): string {
 
 /** The charts that a page can show. It contains only their diagrams. */
 export const SHOWN_CHARTS = ["peer", "election", "recovery"] as const;
+
+/** The overviews of the roles, by their states in the peer chart. */
+export const ROLE_FIGURES: Readonly<Record<string, string>> = {
+  leading: "leader",
+  following: "follower",
+  observing: "observer",
+};

@@ -1,0 +1,15 @@
+/** docs/charts/README.md: all overviews, for somebody who reads the repository on the web. */
+import { VIEWS } from "./views.ts";
+
+export function gallery(): string {
+  const sections = VIEWS.map(
+    ({ name, title }) => `## ${name}\n\n${title} [With everything.](${name}.detail.svg)\n\n![${name}](${name}.svg)\n`,
+  );
+  const introduction = `# The charts
+
+\`npm run diagrams\` draws these from the charts in [spec](../../spec/README.md), which the servers and the client run. An overview shows
+states and the events that lead from one to another. Events are blue if they come from the network, purple from the disk, and red from a
+clock. A stacked box has states inside that are not shown. An arrow that begins at the border of a box begins in one or all of its states.
+`;
+  return [introduction, ...sections].join("\n");
+}

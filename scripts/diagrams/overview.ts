@@ -1,0 +1,248 @@
+/**
+ * Lays a chart out for one screen: names of states and events, and nothing else. It tries several arrangements, and
+ * takes the first that fits.
+ */
+import ELK from "elkjs/lib/elk.bundled.js";
+import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api.js";
+import type { DrawnEdge, DrawnState, DrawnTransition } from "./chart-model.ts";
+import type { Content } from "./content.ts";
+import { backEdges } from "./direction.ts";
+import { type Figure, figureOf, isWithin, stateAt } from "./figures.ts";
+import { ANYWHERE, type Placed, type PlacedEdge, type PlacedState, type Rect } from "./layout.ts";
+import { flaws } from "./legible.ts";
+import { type Line, NBSP, type Span, widthOf, wrap } from "./text.ts";
+
+export const SCREEN = { width: 1280, height: 720 };
+export const ROW_HEIGHT = 14;
+export const BOX_HEIGHT = 24;
+/** Width in px of the labels above and below a role whose phases stand side by side. */
+const OUTER_LABEL = 900;
+
+type Direction = "DOWN" | "RIGHT";
+
+interface Arrangement {
+  /**
+   * By depth. With one, all levels are laid out together. With several, each box is laid out by itself, and an arrow
+   * that leaves it begins at its border.
+   */
+  readonly directions: readonly Direction[];
+  /** Widest label in px. Longer names of events are broken after an underscore. */
+  readonly label: number;
+  /** Whether only the arrows between the outermost states name their guards. */
+  readonly terse?: true;
+}
+
+/** The plainer ones first. */
+const ARRANGEMENTS: readonly Arrangement[] = [
+  { directions: ["RIGHT"], label: 190 },
+  { directions: ["DOWN"], label: 190 },
+  { directions: ["DOWN", "DOWN"], label: 190 },
+  { directions: ["DOWN", "RIGHT", "DOWN"], label: 125, terse: true },
+  { directions: ["DOWN"], label: 400, terse: true },
+  { directions: ["RIGHT", "DOWN"], label: 110 },
+  { directions: ["RIGHT", "DOWN", "RIGHT", "DOWN"], label: 125 },
+];
+
+const elk = new ELK.default();
+
+const SPACING = {
+  "elk.algorithm": "layered",
+  "elk.edgeRouting": "ORTHOGONAL",
+  "elk.spacing.nodeNode": "10",
+  "elk.spacing.edgeNode": "9",
+  "elk.spacing.edgeEdge": "7",
+  "elk.spacing.edgeLabel": "1",
+  "elk.layered.spacing.nodeNodeBetweenLayers": "10",
+  "elk.layered.spacing.edgeNodeBetweenLayers": "8",
+  "elk.layered.spacing.edgeEdgeBetweenLayers": "6",
+  "elk.layered.nodePlacement.strategy": "NETWORK_SIMPLEX",
+};
+
+/** If no arrangement fits the screen, it closes the innermost boxes and tries again. @throws Error if that does not help */
+export async function placeOverview(whole: Figure): Promise<Placed> {
+  const depthOf = ({ path }: DrawnState): number => (path === "" ? 0 : path.split(".").length);
+  const states = statesIn(whole.root);
+  const tried: string[] = [];
+  for (let depth = Math.max(...states.map(depthOf)); depth > 0; depth--) {
+    const closed = states.filter((state) => state.children.length > 0 && depthOf(state) === depth);
+    const figure = figureOf({ ...whole, id: whole.name }, "", new Set(closed.map(({ path }) => path)));
+    for (const arrangement of ARRANGEMENTS) {
+      const placed = await arrange(figure, whole, arrangement);
+      const problems = flaws(placed);
+      if (placed.width <= SCREEN.width && placed.height <= SCREEN.height && problems.length === 0) return placed;
+      tried.push(`${placed.width} × ${placed.height} ${problems[0] ?? ""}`.trim());
+    }
+  }
+  throw new Error(`The overview of ${whole.name} does not fit one screen: ${tried.join("; ")}.`);
+}
+
+async function arrange(figure: Figure, whole: Figure, { directions, label, terse }: Arrangement): Promise<Placed> {
+  const isFlat = directions.length === 1;
+  const all = statesIn(figure.root);
+  const shown = merged(
+    figure.edges.map((edge) => (isFlat ? toInitial(figure, edge) : lifted(toInitial(figure, edge)))),
+  );
+  const back = backEdges(shown, all);
+  const nodes = new Map<string, ElkNode & { children: ElkNode[]; edges: ElkExtendedEdge[] }>();
+  const drawn = new Map<string, { readonly edge: DrawnEdge; readonly content: Content }>();
+  const marker = (id: string, width: number, height: number): ElkNode => ({ id, width, height });
+
+  const nodeOf = (state: DrawnState, depth: number): ElkNode => {
+    const { width } = titleOf(state);
+    if (state.children.length === 0) return marker(`state ${state.path}`, width, BOX_HEIGHT);
+    const [top, side] = depth === 0 ? [4, 4] : [BOX_HEIGHT + 2, 7];
+    const direction = directions[Math.min(depth, directions.length - 1)] as string;
+    const node = {
+      id: `state ${state.path}`,
+      children: [] as ElkNode[],
+      edges: [] as ElkExtendedEdge[],
+      layoutOptions: {
+        ...SPACING,
+        "elk.direction": direction,
+        "elk.padding": `[top=${top},left=${side},bottom=${side},right=${side}]`,
+        "elk.nodeSize.constraints": "MINIMUM_SIZE",
+        // In a joint layout from the top down, ELK rotates the figure but not this option.
+        "elk.nodeSize.minimum": isFlat && direction === "DOWN" ? `(0,${width})` : `(${width},0)`,
+      },
+    };
+    nodes.set(state.path, node);
+    for (const target of state.initial) {
+      node.children.push(marker(`dot ${state.path}`, 8, 8));
+      node.edges.push({ id: `initial ${state.path}`, sources: [`dot ${state.path}`], targets: [`state ${target}`] });
+    }
+    if (shown.some((edge) => isInward(edge) && edge.from === state.path))
+      node.children.push(marker(`anywhere ${state.path}`, Math.ceil(widthOf(ANYWHERE, "note")) + 14, 20));
+    node.children.push(...state.children.map((child) => nodeOf(child, depth + 1)));
+    return node;
+  };
+  const root = nodeOf(figure.root, 0);
+
+  for (const [index, edge] of shown.entries()) {
+    const leavesRole = directions.length > 1 && !edge.from.includes(".");
+    const content = labelOf(
+      whole,
+      edge,
+      leavesRole && directions.join() === "DOWN,RIGHT,DOWN" ? OUTER_LABEL : label,
+      terse && !leavesRole,
+    );
+    const ends = [`${isInward(edge) ? "anywhere" : "state"} ${edge.from}`, `state ${edge.to}`];
+    const [source, target] = back.has(edge) ? ends.reverse() : ends;
+    const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
+    const labels = [{ id: `label ${index}`, text: " ", width: content.width, height: content.height, layoutOptions }];
+    drawn.set(`edge ${index}`, { edge, content });
+    nodes.get(commonParent(edge))?.edges.push({ id: `edge ${index}`, sources: [source!], targets: [target!], labels });
+  }
+
+  const layoutOptions = {
+    "elk.hierarchyHandling": isFlat ? "INCLUDE_CHILDREN" : "SEPARATE_CHILDREN",
+    "elk.json.shapeCoords": "ROOT",
+    "elk.json.edgeCoords": "ROOT",
+  };
+  const graph: ElkNode = await elk.layout(root, { layoutOptions });
+
+  const [states, edges, dots, anywhere]: [PlacedState[], PlacedEdge[], Rect[], Rect[]] = [[], [], [], []];
+  const visit = (node: ElkNode, depth: number): void => {
+    const state = all.find(({ path }) => node.id === `state ${path}`);
+    if (state === undefined) (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
+    else if (depth > 0) states.push({ ...rectOf(node), state, depth, content: titleOf(state) });
+    for (const { id, sections = [], labels: [label] = [] } of node.edges ?? []) {
+      const known = drawn.get(id);
+      const points = sections.flatMap((it) => [it.startPoint, ...(it.bendPoints ?? []), it.endPoint]);
+      edges.push({
+        edge: known?.edge,
+        points: known && back.has(known.edge) ? points.reverse() : points,
+        label: known && label && { ...rectOf(label), content: known.content },
+      });
+    }
+    for (const child of node.children ?? []) visit(child, depth + 1);
+  };
+  visit(graph, 0);
+  return { width: Math.ceil(graph.width ?? 0), height: Math.ceil(graph.height ?? 0), states, edges, dots, anywhere };
+}
+
+function rectOf({ x = 0, y = 0, width = 0, height = 0 }: Partial<Rect>): Rect {
+  return { x, y, width, height };
+}
+
+function statesIn(state: DrawnState): DrawnState[] {
+  return [state, ...state.children.flatMap(statesIn)];
+}
+
+function isInward({ from, to }: DrawnEdge): boolean {
+  return isWithin(to, from);
+}
+
+/** The innermost state that contains both ends. */
+function commonParent(edge: DrawnEdge): string {
+  if (isInward(edge)) return edge.from;
+  const [from, to] = [edge.from.split("."), edge.to.split(".")];
+  return from
+    .slice(
+      0,
+      from.findIndex((name, depth) => name !== to[depth]),
+    )
+    .join(".");
+}
+
+/** An arrow to a state around its source leads to where that state begins. */
+function toInitial(figure: Figure, edge: DrawnEdge): DrawnEdge {
+  const [initial] = stateAt(figure.root, edge.to).initial;
+  return isWithin(edge.from, edge.to) && initial !== undefined ? toInitial(figure, { ...edge, to: initial }) : edge;
+}
+
+/** The same arrow between the two boxes, side by side, that contain its ends. */
+function lifted(edge: DrawnEdge): DrawnEdge {
+  const parent = commonParent(edge);
+  const depth = parent === "" ? 1 : parent.split(".").length + 1;
+  const [from, to] = [edge.from, edge.to].map((path) => path.split(".").slice(0, depth).join("."));
+  return { ...edge, from: from!, to: to! };
+}
+
+function merged(edges: readonly DrawnEdge[]): DrawnEdge[] {
+  const byEnds = new Map<string, DrawnEdge>();
+  for (const edge of edges.filter(({ from, to }) => from !== to)) {
+    const key = `${edge.from} ${edge.to}`;
+    byEnds.set(key, { ...edge, transitions: [...(byEnds.get(key)?.transitions ?? []), ...edge.transitions] });
+  }
+  return [...byEnds.values()];
+}
+
+function contentOf(lines: readonly Line[], padding: number, height: number): Content {
+  const width = Math.ceil(Math.max(...lines.map((line) => line.width))) + 2 * padding;
+  return { blocks: [{ kind: "behaviour", rows: lines.map((line) => ({ line, taken: undefined })) }], width, height };
+}
+
+function titleOf({ title }: DrawnState): Content {
+  return contentOf(wrap([{ style: "name", text: title }], Number.POSITIVE_INFINITY), 7, BOX_HEIGHT);
+}
+
+/** Event names. A guard is left out if the event takes this arrow either way, or "else" has nothing to refer to. */
+function labelOf(figure: Figure, edge: DrawnEdge, maxWidth: number, terse = false): Content {
+  const choiceOf = ({ key }: DrawnTransition): string => key.replace(/#\d+$/, "");
+  const all = figure.edges.flatMap(({ transitions }) => transitions);
+  const words = new Map<string, Span[]>();
+  for (const transition of edge.transitions) {
+    const { trigger, source, guard } = transition;
+    const choices = all.filter((it) => choiceOf(it) === choiceOf(transition));
+    const own = edge.transitions.filter((it) => choiceOf(it) === choiceOf(transition));
+    // The key of a transition ends with its place among the alternatives, of which "else" is the last.
+    const isCertain = own.some((it) => it.guard === "else" && it.key.endsWith(`#${own.length - 1}`));
+    const first = transition.key.endsWith("#1") ? choices.find(({ key }) => key.endsWith("#0")) : undefined;
+    const named = guard === "else" && first !== undefined && trigger !== "" ? `not ${first.guard}` : guard;
+    const isAlone = guard === "else" && choices.length === 1 && trigger !== "";
+    const condition = isCertain || isAlone || (terse && trigger !== "") ? "" : named.replace("not not ", "");
+    const name = trigger.replace(/ \(.*/, "").replaceAll(" ", NBSP);
+    const isLong = widthOf(name, "event") > maxWidth;
+    const spans: Span[] = [{ style: "event", text: isLong ? name.replace(/_(?!.*_)/, "_ ") : name, source }];
+    if (condition !== "") spans.push({ style: "guard", text: `[${condition.replaceAll(" ", NBSP)}]` });
+    else if (trigger === "") spans.push({ style: "note", text: `at${NBSP}once` });
+    words.set(JSON.stringify(spans), spans);
+  }
+  const separated = [...words.values()].flatMap((spans, index) =>
+    spans.map((span, at) =>
+      index < words.size - 1 && at === spans.length - 1 ? { ...span, text: `${span.text},` } : span,
+    ),
+  );
+  const lines = wrap(separated, maxWidth);
+  return contentOf(lines, 3, lines.length * ROW_HEIGHT + 2);
+}

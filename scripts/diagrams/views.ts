@@ -1,0 +1,51 @@
+/** What has a picture of its own: each role of the peer chart, and each chart as a whole. */
+import { type Chart, charts } from "../../spec/charts.ts";
+import { type DrawnChart, type DrawnState, drawnChart } from "./chart-model.ts";
+import { type Figure, figureOf } from "./figures.ts";
+
+export interface View {
+  /** File name without its ending. */
+  readonly name: string;
+  readonly title: string;
+  readonly chart: Chart;
+  /** The state that it shows with its neighbours; "" for the whole chart. */
+  readonly role: string;
+}
+
+const ROLES = [
+  ["leader", "leading", "How an elected server establishes its epoch, and when it gives up."],
+  ["follower", "following", "How a voter gets from an election to serving."],
+  ["observer", "observing", "How a server without a vote gets from an election to serving."],
+] as const;
+
+const peer = charts.find(({ machine }) => machine.id === "peer") as Chart;
+
+export const VIEWS: readonly View[] = [
+  ...ROLES.map(([name, role, title]) => ({ name, title, chart: peer, role })),
+  ...charts.map((chart) => ({ name: chart.machine.id, title: chart.title, chart, role: "" })),
+];
+
+/** @param isOverview whether to leave out the inside of the roles, which have views of their own, and of states with one child */
+export function figureOfView({ name, chart, role }: View, isOverview: boolean): Figure {
+  const whole = drawnChart(chart.machine, chart.sources);
+  if (role === "") {
+    const roles = chart === peer ? ROLES.map(([, path]) => path) : [];
+    const single = whole.root.children.filter(({ children }) => children.length === 1).map(({ path }) => path);
+    return figureOf(whole, "", new Set(isOverview ? [...roles, ...single] : []));
+  }
+  return { ...figureOf(around(whole, role), "", new Set()), name };
+}
+
+/** The role, and the states that lead to it or that it leads to, without their children. */
+function around(chart: DrawnChart, role: string): DrawnChart {
+  const topOf = (path: string): string => path.split(".")[0] as string;
+  const own = chart.edges.filter(({ from, to }) => from !== "" && [from, to].map(topOf).includes(role));
+  const shown = new Set(own.flatMap(({ from, to }) => [topOf(from), topOf(to)]));
+  const closed = (state: DrawnState): DrawnState => ({ ...state, children: [], initial: [] });
+  const children = chart.root.children.filter(({ path }) => shown.has(path));
+  return {
+    ...chart,
+    root: { ...chart.root, initial: [], children: children.map((it) => (it.path === role ? it : closed(it))) },
+    edges: own,
+  };
+}
