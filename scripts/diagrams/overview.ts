@@ -12,7 +12,7 @@ import { ANYWHERE, type Placed, type PlacedEdge, type PlacedState, type Rect } f
 import { flaws } from "./legible.ts";
 import { type Line, NBSP, type Span, widthOf, wrap } from "./text.ts";
 
-export const SCREEN = { width: 1280, height: 720 };
+const SCREEN = { width: 1280, height: 720 };
 export const ROW_HEIGHT = 14;
 export const BOX_HEIGHT = 24;
 /** Width in px of the labels above and below a role whose phases stand side by side. */
