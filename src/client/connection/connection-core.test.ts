@@ -429,3 +429,11 @@ test("a lost operation is a ConnectionLoss that applications can tell apart", as
   world.disconnect();
   await expect(write).rejects.toBeInstanceOf(ConnectionLoss);
 });
+
+test("a client that is closed without a connection leaves no timer that keeps the process alive", async () => {
+  const world = new ScriptedClientWorld("a:1", { localExpiry: true });
+  world.serve();
+  world.zk.updateServerList("b:2");
+  await world.zk.close();
+  expect([world.zk.state, world.armedTimers]).toEqual(["closed", 0]);
+});
