@@ -29,6 +29,7 @@ import {
   SERVER_CONNECTION_EVENTS,
   SERVING_EVENTS,
   SESSION_EVENTS,
+  SUSPICION_EVENTS,
   TRANSFER_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
@@ -38,6 +39,7 @@ import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
+import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 
 export interface Chart {
   /** The heading under which docs/charts/index.html lists it. */
@@ -65,6 +67,13 @@ export const charts: readonly Chart[] = [
     machine: electionMachine,
     sources: ELECTION_EVENTS,
     origin: "Zab (DSN 2011) leaves the election to an oracle; FastLeaderElection.java",
+  },
+  {
+    role: "Ensemble",
+    title: "Whether a server trusts its leader and its disk; one per server.",
+    machine: suspicionMachine,
+    sources: SUSPICION_EVENTS,
+    origin: "Raft's PreVote and CheckQuorum; Omni-Paxos (EuroSys 2023); decision 13",
   },
   {
     role: "Ensemble",

@@ -18,6 +18,7 @@ import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
+import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
 
 /**
  * "wire": a packet, or a connection that opens or ends. "disk": an answer of the storage. "clock": a timeout. "inside":
@@ -75,6 +76,7 @@ export const ELECTION_EVENTS: Sources<ElectionEvent> = {
   LOOK: "inside",
   NOTIFICATION: "wire",
   MEMBERSHIP_CHANGED: "inside",
+  APPOINTED: "inside",
   CHANNEL_UP: "wire",
   CHANNEL_DOWN: "wire",
   EPOCH_ESTABLISHED: "inside",
@@ -276,4 +278,15 @@ export const CONTENDER_EVENTS: Sources<ContenderEvent> = {
   REFUSED: "wire",
   RELEASE_REQUESTED: "inside",
   CLIENT_ENDED: "inside",
+};
+
+export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
+  NO_LEADER: "inside",
+  LEADER_WORKS: "wire",
+  LEADER_MISSED: "clock",
+  LEADER_DESERTED: "wire",
+  LEADER_APPOINTED: "wire",
+  HISTORY_ELSEWHERE: "wire",
+  DISK_STALLED: "clock",
+  DISK_ANSWERED: "disk",
 };

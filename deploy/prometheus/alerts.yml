@@ -89,3 +89,21 @@ groups:
         expr: zoetrope_disk_full == 1
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} has no room to write: writes wait" }
+      - alert: DiskHangs
+        expr: zoetrope_disk_stalled == 1 and zoetrope_disk_full == 0
+        labels: { severity: critical }
+        annotations: { summary: "A write to the disk of {{ $labels.instance }} does not end" }
+      - alert: LeaderWasDeserted
+        expr: increase(zoetrope_leader_desertions[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          { summary: "{{ $labels.instance }} and a quorum have given up a leader that was silent or could not work" }
+      - alert: VoterUnreachable
+        expr: zoetrope_unreachable_voters > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} does not reach {{ $value }} voters" }
+      - alert: NobodyCanLead
+        expr: zoetrope_election_constrained == 1
+        labels: { severity: critical }
+        annotations: { summary: "Only {{ $labels.instance }} reaches a quorum, and it lacks the newest history" }

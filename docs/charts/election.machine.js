@@ -38,6 +38,11 @@ export default createMachine({
         "notification.broadcast"
       ],
       "on": {
+        "APPOINTED": [
+          {
+            "target": "#election.settled"
+          }
+        ],
         "NOTIFICATION": [
           {
             "target": "#election.settled",

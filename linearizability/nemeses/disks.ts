@@ -64,6 +64,14 @@ const stalled: Nemesis = {
   strike: async (context, holdMs) => stall(context, await context.victim(), holdMs),
 };
 
+const stalledLeader: Nemesis = {
+  name: "stalled-disk-leader",
+  about: "the leader's disk completes nothing for as long as the fault lasts",
+  kind: "process",
+  needs: "failing syncs",
+  strike: async (context, holdMs) => stall(context, await context.leader(), holdMs),
+};
+
 const failingSync: Nemesis = {
   name: "fsync-error",
   about: "writes and syncs fail on one server, which must not acknowledge the affected txns",
@@ -122,6 +130,7 @@ export const DISK_NEMESES: readonly Nemesis[] = [
   slowLeader,
   slowMajority,
   stalled,
+  stalledLeader,
   failingSync,
   fullDisk,
 ];

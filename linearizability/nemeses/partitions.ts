@@ -98,6 +98,38 @@ const isolatedLeader: Nemesis = {
   },
 };
 
+const deafLeader: Nemesis = {
+  name: "partition-deaf-leader",
+  about: "the leader sends, but hears no other server",
+  kind: "network",
+  changesLeader: true,
+  strike: async (context, holdMs) => {
+    const leader = await context.leader();
+    const broken = without(context, [leader]).map((other) => [other, leader] as const);
+    await partition(
+      context,
+      { targets: [leader], detail: `the leader ${leader.id} hears nothing`, broken, style: "silent" },
+      holdMs,
+    );
+  },
+};
+
+const hub: Nemesis = {
+  name: "partition-hub",
+  about: "only the links of one follower still work",
+  kind: "network",
+  strike: async (context, holdMs) => {
+    const follower = await context.follower();
+    const others = without(context, [follower]);
+    const broken = bothWays(others, others).filter(([from, to]) => from !== to);
+    await partition(
+      context,
+      { targets: others, detail: `only server ${follower.id} reaches the others`, broken },
+      holdMs,
+    );
+  },
+};
+
 const deposedLeader: Nemesis = {
   name: "deposed-leader",
   about: "the leader is silently cut off, and the others restart and replace it long before it can notice",
@@ -241,6 +273,8 @@ export const PARTITION_NEMESES: readonly Nemesis[] = [
   halves,
   isolatedLeader,
   deposedLeader,
+  deafLeader,
+  hub,
   isolatedOne,
   random,
   bridge,

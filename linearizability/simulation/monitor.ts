@@ -93,7 +93,9 @@ export class Monitor {
   reported(id: number, { level, message, data }: Report, isExcused: boolean): void {
     // Two servers that answer each other's answers run into the limit of the election port.
     const isStorm = String(data?.["reason"]).endsWith("messages within a second");
-    if ((level === "error" && !isExcused) || isStorm || message.startsWith("an event that its chart"))
+    // Partitions can leave no server that could lead. The check of progress finds it if this is not true.
+    const isConstrained = data?.["code"] === "HISTORY_ELSEWHERE";
+    if ((level === "error" && !isExcused && !isConstrained) || isStorm || message.startsWith("an event that its chart"))
       this.fail("NoComplaint", `server ${id} reports: ${message} ${JSON.stringify(data ?? {})}`);
   }
 

@@ -6,11 +6,6 @@ import type { Machine } from "../cluster/testbed.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
-/** Lasting faults on a minority that can keep the others from serving. The simulator applies them, and excuses this. */
-export const NOT_SURVIVED_YET: Readonly<Record<string, string>> = {
-  "stalled-disk": "A leader whose disk hangs stays the leader, but can no longer synchronize a learner.",
-};
-
 const WRITES = 3;
 
 /** Returns null if a client of the `core` gets some writes done in time, or else who waits for what. */

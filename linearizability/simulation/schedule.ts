@@ -27,6 +27,8 @@ export const FEATURES: Readonly<Record<string, readonly string[]>> = {
   "observers wait before they reconnect": ["observer.reconnectDelayMs=50", "observer.election.DelayMs=50"],
   "observers keep no log": ["syncEnabled=false"],
   "old files are purged": ["autopurge.purgeInterval=1"],
+  "hasty suspicion": ["zoetrope.suspectAfter=150"],
+  "syncLimit alone": ["zoetrope.suspectAfter=0"],
   "no digests": ["digest.enabled=false"],
   "few outstanding requests": ["globalOutstandingLimit=5"],
 };

@@ -24,7 +24,7 @@ import type { Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { Disaster } from "./disaster.ts";
 import { leftoversOf } from "./leftovers.ts";
 import type { Failure } from "./monitor.ts";
-import { lackOfProgress, NOT_SURVIVED_YET, whoWaits } from "./progress.ts";
+import { lackOfProgress, whoWaits } from "./progress.ts";
 import { FEATURES, FUZZY_SNAPSHOTS, PREFERS_SNAPSHOTS, type Schedule, type Strike } from "./schedule.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
@@ -282,7 +282,7 @@ class Simulation {
     // A fault may do its harm only when it has lasted for a while.
     const lack = (await lackOfWrites()) ?? (await context.sleep(faultMs / 4).then(lackOfWrites));
     const others = `With ${lasting} on all servers but ${core.map(({ id }) => id).join(", ")}`;
-    if (lack !== null && !(lasting in NOT_SURVIVED_YET)) cluster.monitor.fail("Progress", `${others}, ${lack}`);
+    if (lack !== null) cluster.monitor.fail("Progress", `${others}, ${lack}`);
     end.abort();
     await Promise.all(faults);
   }

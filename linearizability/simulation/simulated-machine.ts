@@ -80,7 +80,8 @@ export class SimulatedMachine implements Machine {
       },
       diskDelayMs: () => [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs()),
       report: (report) => {
-        monitor.reported(this.id, report, this.#isExcused);
+        const hasSlowDisk = this.#diskDelays.size > 0 && report.data?.["code"] === "DISK_STALLED";
+        monitor.reported(this.id, report, this.#isExcused || hasSlowDisk);
         options.reported(this, report);
       },
       observed: ({ server }, { type }, effects) => {

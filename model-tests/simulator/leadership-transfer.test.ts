@@ -178,7 +178,12 @@ test.each([3, 5])(
 
 test("a successor that does not begin the election is refused in time, and the epoch continues", async () => {
   const recorder = new TraceRecorder();
-  const load = await loaded({ seed: 2, traced: recorder.traced });
+  // With the default, the leader would miss the successor's heartbeats just before that.
+  const load = await loaded({
+    seed: 2,
+    config: "preAllocSize=64\nzoetrope.suspectAfter=1000",
+    traced: recorder.traced,
+  });
   const { world } = load;
   const leader = world.leader()!;
   const successor = world.servers.find((server) => server !== leader)!;

@@ -21,6 +21,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   recipes: `RECIPE_RUNS=25 ${TEST} simulation/recipes`,
   deployments: `DEPLOYMENTS=1 ${TEST} test/deployments`,
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
+  partitions: `PARTITIONS=all ${TEST} model-tests/simulator/gray-failures -t partitions`,
   oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
   kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,
   consumers: `CONSUMERS=1 ${TEST} test/consumers`,

@@ -43,6 +43,8 @@ export type ElectionEvent =
       /** The quorum rule of the sender's configuration, if that configuration differs from ours. */
       readonly quorum?: QuorumConfig;
     }
+  /** Heartbeats have shown who can lead (spec/suspicion). */
+  | { readonly type: "APPOINTED"; readonly vote: Vote }
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
   | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
   /** The set of voters has changed. */

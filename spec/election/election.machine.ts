@@ -32,7 +32,8 @@ import { type Ballot, beats } from "./vote-order.ts";
 /** FastLeaderElection.finalizeWait and notification intervals, in ms. */
 const FINALIZE_WAIT_MS = 200;
 export const MIN_NOTIFICATION_INTERVAL_MS = 200;
-const MAX_NOTIFICATION_INTERVAL_MS = 60_000;
+/** Apache ZooKeeper waits up to a minute, which a server that is reachable again would wait too. */
+const MAX_NOTIFICATION_INTERVAL_MS = 1600;
 
 /**
  * With an election every millisecond, this round would be reached after 9000 years. Votes of later rounds are invalid
@@ -202,6 +203,11 @@ export const electionMachine = setup({
         { type: "effect", params: ({ context }) => ({ type: "notification.broadcast", vote: context.proposal }) },
       ],
       on: {
+        APPOINTED: {
+          target: "settled",
+          description: "This server cannot see a quorum of votes for a server that can lead.",
+          actions: assign({ proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }) }),
+        },
         NOTIFICATION: [
           {
             guard: "foreignLooking",

@@ -196,8 +196,10 @@ test("a server repeats its vote at growing intervals, which start again with the
   const one = election();
   one.look();
   const first = one.delayMs();
-  for (let i = 0; i < 5; i++) one.fire();
-  expect(one.delayMs()).toBe(first! * 2 ** 5);
+  for (let i = 0; i < 3; i++) one.fire();
+  expect(one.delayMs()).toBe(first! * 2 ** 3);
+  one.fire();
+  expect(one.delayMs()).toBe(1600);
   one.hear(2, vote(2));
   one.fire();
   one.look();

@@ -81,6 +81,11 @@ function viewOf(
     mode: () => servingMode(server),
     peerState: () => peerState(peer.state),
     diskIsFull: () => server.storage.diskIsFull,
+    suspicion: () => {
+      const { chart, isDiskStalled } = member.suspicion;
+      const doubtsLeader = chart.matches("leader.doubting") || chart.matches("leader.deserting");
+      return { isDiskStalled, doubtsLeader, isConstrained: chart.matches("leader.constrained") };
+    },
     charts: () => [
       { name: "peer", state: peer.state },
       ...(member.election === null ? [] : [{ name: "election", state: member.election.chart.state }]),
@@ -96,6 +101,7 @@ function viewOf(
       server.trace.watchers.add(stepped);
       const charts = [
         { name: "peer", chart: peer },
+        { name: "suspicion", chart: member.suspicion.chart },
         { name: "transfer", chart: server.transfer.chart },
         ...(member.election === null ? [] : [{ name: "election", chart: member.election.chart }]),
         ...(member.learnerMaster?.charts() ?? []),

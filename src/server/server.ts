@@ -26,6 +26,7 @@ import { CommittedLog } from "./replication/committed-log.ts";
 import { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ConfigurationHistory } from "./replication/membership/ensemble-membership.ts";
 import { Replica } from "./replication/replica.ts";
+import { beatMsOf } from "./replication/suspicion/suspicion.ts";
 import { Audit, type AuditEvent } from "./requests/audit.ts";
 import { ClientService, NEXT_TURN } from "./requests/client-service.ts";
 import { LEASE_DEADLINE } from "./requests/connection/leases.ts";
@@ -84,6 +85,7 @@ export class Server implements OperatedServer {
   #nextSocket = 2;
   /** When the timer for member.tick fired; null if it did not fire in this turn. */
   #tickedMs: number | null = null;
+  #isBeatDue = false;
   #rotateAtMs = 0;
 
   constructor(options: ServerOptions) {
@@ -250,6 +252,7 @@ export class Server implements OperatedServer {
       this.#tracer.started({ format: TRACE_FORMAT, self, standalone, kind, quorum, forceSync, beganMs, ...memoryOnly });
     }
     effects.push({ type: "timer.set", id: "tick", delayMs: tickTimeMs / 2 });
+    effects.push({ type: "timer.set", id: "beat", delayMs: beatMsOf(this.config) });
     effects.push({ type: "timer.set", id: "containers", delayMs: this.config.containerCheckIntervalMs });
     if (purgeIntervalHours > 0) effects.push({ type: "timer.set", id: "purge", delayMs: 0 });
     const { secureClientPort, secureClientPortAddress } = this.config;
@@ -264,6 +267,8 @@ export class Server implements OperatedServer {
 
   #endTurn(effects: Effects): void {
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
+    if (this.#isBeatDue) this.member.suspicion.beat();
+    this.#isBeatDue = false;
     this.service.flush(effects);
     this.transfer.progress();
     // Proposals are sent to learners before they are passed to this server's disk, so that all disks write at the same
@@ -300,6 +305,10 @@ export class Server implements OperatedServer {
         // Data that has already arrived is read first: a peer must not count as silent if its ping is waiting in a
         // buffer because this process was busy.
         this.#tickedMs = this.#clock.monotonicMs();
+        return;
+      case "beat":
+        effects.push({ type: "timer.set", id, delayMs: beatMsOf(this.config) });
+        this.#isBeatDue = true;
         return;
       case "containers":
         effects.push({ type: "timer.set", id, delayMs: this.config.containerCheckIntervalMs });
@@ -348,6 +357,7 @@ export class Server implements OperatedServer {
     this.#audit?.server("serverStop", "invoked");
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
+    this.#isBeatDue = false;
     this.service.close(effects);
     this.#endTurn(effects);
     this.storage.close();

@@ -10,6 +10,8 @@ export function memberConfig(id: number, voters: number, observers: number, line
     ["tickTime", "500"],
     ["initLimit", "40"],
     ["syncLimit", "20"],
+    // Heartbeats would make each advance of the clock several times as costly.
+    ["zoetrope.suspectAfter", "0"],
     ["minSessionTimeout", "1000"],
     ["maxSessionTimeout", "3600000"],
     ["dataDir", "/data"],

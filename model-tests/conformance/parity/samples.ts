@@ -21,6 +21,7 @@ import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
+import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import { type Epoch, makeZxid, type PeerState, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
 
 export interface ChartSamples {
@@ -101,6 +102,7 @@ const election = samples(electionMachine, record({ self: server, quorum }), {
     state: pick<PeerState>("LOOKING", "LOOKING", "LOOKING", "FOLLOWING", "LEADING", "OBSERVING"),
   }),
   MEMBERSHIP_CHANGED: record({ quorum }),
+  APPOINTED: record({ vote }),
   CHANNEL_UP: record({ peer: server }),
   CHANNEL_DOWN: record({ peer: server }),
   EPOCH_ESTABLISHED: record({ epoch }),
@@ -218,6 +220,8 @@ const recovery = samples(
   },
 );
 
+const failing = fc.constantFrom("silent", "disk", "no quorum", "rival");
+
 const all = [
   peer,
   election,
@@ -236,6 +240,12 @@ const all = [
     CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000) }),
   }),
   samples(serverConnectionMachine, none, {}),
+  samples(suspicionMachine, none, {
+    LEADER_MISSED: record({ leader: server, failing }),
+    LEADER_DESERTED: record({ leader: server, failing }),
+    LEADER_APPOINTED: record({ vote }),
+    HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
+  }),
   samples(sessionMachine, none, {}),
 ];
 

@@ -39,6 +39,8 @@ export function effected(effect: AskedEffect, sid: unknown): string | null {
       return factOf("SNAPSHOT_RECEIVED", effect["zxid"]);
     case "election.start":
       return factOf("LOOK", effect["zxid"], effect["currentEpoch"]);
+    case "election.appoint":
+      return factOf("APPOINTED", (effect["vote"] as { leader: number }).leader);
     case "election.decided":
       return factOf("ELECTED", (effect["vote"] as { leader: number }).leader);
     case "learner.open":
@@ -74,6 +76,8 @@ export function neededBy(event: TracedEvent): string | null {
       return factOf(event.type, event["code"]);
     case "LOOK":
       return factOf("LOOK", event["zxid"], event["currentEpoch"]);
+    case "APPOINTED":
+      return factOf("APPOINTED", (event["vote"] as { leader: number }).leader);
     case "ELECTED":
       return factOf("ELECTED", event["leader"]);
     case "EPOCH_ESTABLISHED":

@@ -314,6 +314,7 @@ class Run implements FaultTarget {
   }
 
   #reported(id: number, { level, message, data }: Report): void {
+    if (data?.["code"] === "DISK_STALLED" && this.#nowMs < this.#servers[id - 1]!.diskStalledUntilMs) return;
     if (level === "error" || message.startsWith("an event that its chart"))
       return this.#fail(NO_COMPLAINT, `s${id} reports: ${message} ${JSON.stringify(data)}`);
     if (message !== "synchronizing a learner" || this.#nowMs < this.#beganMs) return;

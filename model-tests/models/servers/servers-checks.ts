@@ -35,6 +35,13 @@ const READS = { at: 2, calls: [["get /a"]] } as const;
 const atOnce = (...faults: ServersBounds["stages"][number]["faults"]) =>
   faults.map((fault) => ({ faults: [fault], withinMs: 0 }));
 
+/** As beside Apache's servers. Heartbeats hide some faults, because they replace a leader early and decide elections. */
+const withoutHeartbeats = (bounds: ServersBounds): ServersBounds => ({
+  ...bounds,
+  name: `${bounds.name}, no heartbeats`,
+  config: `${bounds.config ?? ""}\nzoetrope.suspectAfter=0`,
+});
+
 export const ANY_FAULT: ServersBounds = {
   name: "any fault",
   A: WRITES,
@@ -205,7 +212,8 @@ const demotion = (name: string, call: Call, ...downMs: number[]): ServersBounds 
   ...reconfig(name, [[call]]),
   stages: [{ withinMs: BUSY_MS, faults: IDS.flatMap((id) => downMs.map((ms) => crash(id, ms))) }],
 });
-export const FOLLOWERS_DEMOTED = demotion("reconfig demotes followers", "demote s1 and s2", 10);
+const FOLLOWERS_DEMOTED = demotion("reconfig demotes followers", "demote s1 and s2", 10);
+export const DEMOTED_WITHOUT_HEARTBEATS = withoutHeartbeats(FOLLOWERS_DEMOTED);
 export const LEADER_DEMOTED = demotion("reconfig demotes the leader", "demote s2 and s3", 10, SHORT_MS);
 
 export const REMOVED_LEADER_TRANSFERS: ServersBounds = {
@@ -633,6 +641,7 @@ export const SERVERS_CHECKS: readonly Check[] = [
   WITHOUT_LEADER,
   OTHER_ROLE,
   FOLLOWERS_DEMOTED,
+  DEMOTED_WITHOUT_HEARTBEATS,
   LEADER_DEMOTED,
   REMOVED_LEADER_TRANSFERS,
   MOVE_AT_REMOVED_LEADER,

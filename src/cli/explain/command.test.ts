@@ -80,3 +80,24 @@ test("a file that is neither a trace nor a log is named", async () => {
   expect(await explainCommand([other, recorded("apache-outages-1")])).toBe(2);
   expect(error).toBe(`${other} cannot be read: it is neither a trace nor a log of Zoetrope or Apache ZooKeeper\n`);
 });
+
+test.for([
+  ["full-leader", 5, "No leader for 286 ms: server 5, the leader, could not write because its disk hung or was full."],
+  ["vanished-leader", 3, "No leader for 684 ms: server 2, the leader, was cut off from the others."],
+] as const)("a leader that a quorum has given up is explained: %s", async ([name, servers, sentence]) => {
+  const logs = Array.from({ length: servers }, (_, at) => recorded(`zoetrope-${name}-${at + 1}`));
+  expect(await explainCommand(logs)).toBe(0);
+  expect(out).toContain(sentence);
+});
+
+test("a hanging disk and an election by heartbeats are told", async () => {
+  const lines = [
+    "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
+    "ERROR The disk hangs: a write has not ended. code=DISK_STALLED sinceMs=2500",
+    "ERROR Nobody can lead: only this server reaches a quorum. code=HISTORY_ELSEWHERE ahead=[2]",
+    "INFO  heartbeats have decided the election leader=2",
+  ];
+  await explainCommand([file("gray", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join(""))]);
+  for (const text of ["The disk of server 1 hangs.", "only server 1 reaches a quorum", "took server 2 for its leader"])
+    expect(out).toContain(text);
+});

@@ -85,6 +85,14 @@ export class LogRecord {
     this.#role = null;
   }
 
+  /** The server doubts its leader, which may be itself, for this reason of spec/suspicion/outlook.ts. */
+  suspects(atMs: number, failing: string | undefined): void {
+    this.#step(atMs, "suspicion", "leader.trusting", "leader.doubting", {
+      type: "LEADER_MISSED",
+      failing,
+    });
+  }
+
   learnerJoined(atMs: number, sid: number): void {
     this.#step(atMs, `learner.${sid}`, "synchronizing", "streaming", { type: "FOLLOWERINFO", sid });
   }

@@ -8,6 +8,10 @@ const SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 const STARTS = /^Zoetrope \S+ starts /;
 /** Messages with text that a client has chosen, which must not be taken for the server's words. */
 const QUOTES_CLIENT = /^audit |^A client's login is refused|its client expects the ensemble/;
+const FAILINGS: Readonly<Record<string, string>> = {
+  "it does not reach a quorum": "no quorum",
+  "its disk hangs or is full": "disk",
+};
 const LOST_FOR_GOOD = /^the server stops: (\w+): /;
 
 /** The server that wrote a line, if the line names it. */
@@ -37,6 +41,11 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
     record.learnerLeft(atMs, Number(value("sid")), value("reason") === "LEARNER_SILENT");
   } else if (message.includes("code=SLOW_FSYNC")) record.note("slow disk", atMs, { value: Number(value("tookMs")) });
   else if (message.includes("code=DISK_FULL")) record.note("full disk", atMs);
+  else if (message.includes("code=DISK_STALLED")) record.note("hanging disk", atMs);
+  else if (message.includes("code=HISTORY_ELSEWHERE")) record.note("history elsewhere", atMs);
+  else if (message.startsWith("heartbeats have decided "))
+    record.note("appointed", atMs, { value: Number(value("leader")) });
+  else if (message.startsWith("the leader is suspected ")) record.suspects(atMs, FAILINGS[value("reason")]);
   else if (message.startsWith("sessions expired ")) {
     record.note("sessions expired", atMs, { count: Number(value("count")) });
   } else if (message.includes("(maxClientCnxns)")) {

@@ -11,6 +11,7 @@ import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
+import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { ChartContent } from "./chart-trace.ts";
 
 /** The version of `@statelyai/inspect` whose messages these are. */
@@ -23,6 +24,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   serving: servingMachine,
   learner: learnerHandlerMachine,
   observed: observedServerMachine,
+  suspicion: suspicionMachine,
   reconfig: reconfigMachine,
   transfer: leadershipTransferMachine,
 };

@@ -39,6 +39,11 @@ const TOGETHER_MS = 1500;
 /** A connection reset is noticed within this time, in ms. */
 const SOON_MS = 500;
 export const FIRST_WORDS_OF_SILENCE = "nothing heard from the leader for ";
+/** Why a follower has left a leader that is heard but cannot work (src/server/replication/suspicion). */
+const DESERTIONS: Readonly<Record<string, Cause>> = {
+  "a quorum has given up the leader: its disk hangs or is full": "disk stalled",
+  "a quorum has given up the leader: it does not reach a quorum": "cut off",
+};
 /** An observer leaves the leader for a follower (spec/ensemble/observed-server.machine.ts). */
 export const LAST_WORDS_OF_CHANGE = "accepts observers again";
 
@@ -154,6 +159,12 @@ class History {
       const isStopped = life.stopped && lastMs(life) <= end.atMs + TOGETHER_MS;
       return [{ server: leader, cause: isStopped ? "stopped" : "transferred" }];
     }
+    const isOwnDisk = ({ chart, event, atMs }: Step): boolean =>
+      chart === "suspicion" && event["failing"] === "disk" && Math.abs(atMs - (end?.atMs ?? 0)) <= TOGETHER_MS;
+    if (end?.event.type === "QUORUM_LOST" && life.steps.some(isOwnDisk))
+      return [{ server: leader, cause: "disk stalled" }];
+    const [told] = left.flatMap(({ event }) => DESERTIONS[String(event["reason"])] ?? []);
+    if (told !== undefined) return [{ server: leader, cause: told }];
     // If the leader gave up before most followers had given it up, the followers had the problem.
     const before = left.filter(
       (step) => step.atMs <= (end?.atMs ?? Number.POSITIVE_INFINITY) + SOON_MS && isSilence(step),
@@ -219,6 +230,12 @@ class History {
     // The followers received nothing; check what the leader received in that time.
     const own = closingsOf(life, noticedMs - TOGETHER_MS, Number.POSITIVE_INFINITY);
     const first = own[0];
+    // A leader that runs misses its followers while their connections still stand.
+    const missed = life.steps.find(
+      ({ chart, event, atMs }) =>
+        chart === "suspicion" && event["failing"] === "no quorum" && Math.abs(atMs - noticedMs) <= TOGETHER_MS,
+    );
+    if (missed !== undefined && missed.atMs < (first?.atMs ?? Number.POSITIVE_INFINITY)) return "cut off";
     if (first === undefined) return "unknown";
     if (first.silent && Math.abs(first.atMs - noticedMs) <= TOGETHER_MS) return "cut off";
     const wokeMs = Math.min(first.atMs, end?.atMs ?? Number.POSITIVE_INFINITY);

@@ -20,6 +20,8 @@ export type Cause =
   | "cut off"
   | "disk failed"
   | "disk full"
+  /** Its writes did not end, and the others have replaced it. */
+  | "disk stalled"
   /** The last transaction number of the epoch was used. */
   | "counter exhausted"
   /** An operator has made another server the leader. */

@@ -12,6 +12,9 @@ export interface Note {
     | "stops"
     | "slow disk"
     | "full disk"
+    | "hanging disk"
+    | "appointed"
+    | "history elsewhere"
     | "sessions expired"
     | "connections refused"
     | "without leader";
@@ -23,7 +26,7 @@ export interface Note {
   toMs: number;
   /** Number of occurrences. */
   count: number;
-  /** The epoch for "leads"; the longest write in ms for "slow disk"; the limit for "connections refused"; otherwise 0. */
+  /** The epoch for "leads"; the leader for "appointed"; the longest write in ms for "slow disk"; the limit for "connections refused"; otherwise 0. */
   value: number;
   /** For "starts": how the previous process ended, if the log shows it. */
   readonly after?: Cause;
@@ -76,7 +79,7 @@ export class NoteBook {
   #join(occurrence: Occurrence): void {
     const { kind, fromMs, count = 1, value = 0 } = occurrence;
     const latest = this.#latest.get(kind);
-    const once = kind === "leads" || kind === "starts" || kind === "stops";
+    const once = kind === "leads" || kind === "starts" || kind === "stops" || kind === "appointed";
     if (!once && latest !== undefined && fromMs - latest.toMs < JOINED_MS) {
       latest.toMs = Math.max(latest.toMs, fromMs);
       latest.count += count;
@@ -109,6 +112,12 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
     }
     case "full disk":
       return `The disk of ${name} is full.`;
+    case "hanging disk":
+      return `The disk of ${name} hangs.`;
+    case "appointed":
+      return `Votes did not decide the election of ${name}, so it took server ${value} for its leader by heartbeats.`;
+    case "history elsewhere":
+      return `Nobody can lead: only ${name} reaches a quorum, and others have a later history.`;
     case "sessions expired":
       return `${capital(name)} expired ${count} sessions${within}.`;
     case "connections refused":

@@ -12,6 +12,10 @@ export const DID: Readonly<Record<Cause, readonly [one: string, several: string]
   "cut off": ["was cut off from the others", "were cut off from the others"],
   "disk failed": ["stopped because its disk failed", "stopped because their disks failed"],
   "disk full": ["could not write because its disk was full", "could not write because their disks were full"],
+  "disk stalled": [
+    "could not write because its disk hung or was full",
+    "could not write because their disks hung or were full",
+  ],
   "counter exhausted": ["had used up its epoch's transaction numbers", "had used up their epoch's transaction numbers"],
   transferred: ["transferred the leadership, as ordered", "transferred the leadership, as ordered"],
   removed: ["was removed from the voters", "were removed from the voters"],

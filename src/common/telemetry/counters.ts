@@ -73,6 +73,10 @@ export class ServerCounters {
   readonly recoveryMs = new Distribution();
   readonly electionMs = new Distribution();
   elections = 0;
+  /** How often the leader was suspected, a role was ended for that, and heartbeats decided an election (decision 13). */
+  leaderSuspicions = 0;
+  leaderDesertions = 0;
+  leaderAppointments = 0;
   diffsSent = 0;
   snapsSent = 0;
   /** Steps of the chart interpreter. Requests need none, so this hardly changes under load. */

@@ -44,7 +44,9 @@ const id = named("id", S.Int);
 const chart = named(
   "chart",
   S.String.pipe(
-    S.pattern(/^(peer|election|recovery|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/),
+    S.pattern(
+      /^(peer|election|suspicion|recovery|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/,
+    ),
   ),
 );
 /** "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns from a follower. */

@@ -1,6 +1,7 @@
 /** Abstraction of plain and encrypted connections. All sockets have the same interface. */
 import type { Server, Socket } from "node:net";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import { lookUpServer } from "./name-cache.ts";
 import { sharedBufferServer, sharedBufferSocket, type Take } from "./shared-receive-buffer.ts";
 
 /**
@@ -30,7 +31,7 @@ export const plain: Transport = {
     const socket = sharedBufferSocket(take);
     socket.setNoDelay(true);
     socket.once("connect", ready);
-    return socket.connect({ host, port });
+    return socket.connect({ host, port, lookup: lookUpServer });
   },
 };
 

@@ -1,4 +1,5 @@
 import type { PeerCertificate } from "node:tls";
+import { addressesOfServer } from "../net/name-cache.ts";
 
 /**
  * Checks that a certificate is valid for one of these host names or addresses; returns an error with the reason if not.
@@ -26,8 +27,9 @@ export function fitsNameOf(
 ): Promise<boolean> {
   const { lookup, lookupService } = process.getBuiltinModule("node:dns/promises");
   const plain = withoutMapping(address);
+  const resolve = (name: string) => (knownHosts.includes(name) ? addressesOfServer(name) : lookup(name, { all: true }));
   const confirm = async (name: string): Promise<true> => {
-    const addresses = certificateFits(certificate, [name]) === undefined ? await lookup(name, { all: true }) : [];
+    const addresses = certificateFits(certificate, [name]) === undefined ? await resolve(name) : [];
     if (addresses.some((found) => withoutMapping(found.address) === plain)) return true;
     throw new Error(`${name} is not a name of both the certificate and ${plain}.`);
   };

@@ -6,6 +6,7 @@ import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
+import { lookUpServer } from "../net/name-cache.ts";
 import { sharedBufferServer, type Take } from "../net/shared-receive-buffer.ts";
 import { type Accepted, closeOnError, plain, type Transport } from "../net/transport.ts";
 import { certificateFits, fitsNameOf } from "./host-names.ts";
@@ -96,6 +97,7 @@ export class TlsTransport implements Transport {
       ...context.options,
       host,
       port,
+      lookup: lookUpServer,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
       rejectUnauthorized: true,

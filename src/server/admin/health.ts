@@ -19,12 +19,15 @@ export function healthOf(view: ServerView): Health {
   const { state, description, sinceMs, done } = view.peerChart();
   const where = `${state === "" ? "not started" : `in state ${state}`} for ${seconds(view.monotonicMs() - sinceMs)}`;
   const unreachable = view.unreachable().map(({ id, host, electionPort }) => `${id} (${host}:${electionPort})`);
+  // With a full disk, reads continue.
+  const hangs = view.suspicion().isDiskStalled && !view.diskIsFull();
   const why = [
     description === "" ? where : `${where}. ${description}`,
     ...(unreachable.length === 0 ? [] : [`Not connected to: server ${unreachable.join(", ")}.`]),
     ...(view.diskIsFull() ? ["Its disk is full: writes wait until there is room."] : []),
+    ...(hangs ? ["Its disk hangs."] : []),
   ].join(" ");
-  return { live: { ok: !done, why }, ready: { ok: view.mode() !== null, why } };
+  return { live: { ok: !done, why }, ready: { ok: view.mode() !== null && !hangs, why } };
 }
 
 function seconds(ms: number): string {

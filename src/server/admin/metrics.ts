@@ -52,6 +52,10 @@ export function metricsOf(view: ServerView): (NumberMetric | SummaryMetric)[] {
   return [...gauges, ...countersOf(view), ...summariesOf(view)];
 }
 
+function counter(name: string, value: number): NumberMetric {
+  return { type: "counter", name, value };
+}
+
 export function gauge(name: string, value: number, labels?: Labels): NumberMetric {
   return labels === undefined ? { type: "gauge", name, value } : { type: "gauge", name, value, labels };
 }
@@ -112,7 +116,6 @@ function ensembleGauges(view: ServerView): NumberMetric[] {
 }
 
 function countersOf({ counters, config }: ServerView): NumberMetric[] {
-  const counter = (name: string, value: number): NumberMetric => ({ type: "counter", name, value });
   return [
     counter("connection_request_count", counters.connectionsAccepted),
     counter("connection_rejected", counters.connectionsRejected),
@@ -188,6 +191,14 @@ export function* exportedMetrics(view: ServerView): Generator<Metric> {
   yield* chartStates(view);
   yield* learnerLags(view);
   yield gauge("zoetrope_disk_full", view.diskIsFull() ? 1 : 0);
+  const { isDiskStalled, doubtsLeader, isConstrained } = view.suspicion();
+  yield gauge("zoetrope_disk_stalled", Number(isDiskStalled));
+  yield gauge("zoetrope_leader_suspected", Number(doubtsLeader));
+  yield gauge("zoetrope_election_constrained", Number(isConstrained));
+  yield gauge("zoetrope_unreachable_voters", view.unreachable().length);
+  yield counter("zoetrope_leader_suspicions", view.counters.leaderSuspicions);
+  yield counter("zoetrope_leader_desertions", view.counters.leaderDesertions);
+  yield counter("zoetrope_leader_appointments", view.counters.leaderAppointments);
 }
 
 /** Time from the arrival of a request to its answer. */

@@ -35,6 +35,8 @@ export interface Settings
   readonly electionAlg: number;
   readonly electionPortBindRetry: number;
   readonly cnxTimeoutMs: number;
+  /** The least time for which a leader is silent before it is suspected (decision 13). 0: only syncLimit counts. */
+  readonly suspectAfterMs: number;
   readonly quorumListenOnAllIps: boolean;
   /** Whether server lines may have several addresses. */
   readonly multiAddressEnabled: boolean;

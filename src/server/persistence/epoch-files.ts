@@ -49,6 +49,8 @@ export class EpochFiles {
   readonly #whenQuiet: (() => void)[] = [];
   /** Number of writes that have not been reported as done. */
   underWay = 0;
+  /** Number of writes that have ended. */
+  written = 0;
   /** Kinds whose temporary file is known not to exist. */
   readonly #clean = new Set<EpochKind>();
   /** Content of the files, by name, as read or written here. */
@@ -148,6 +150,7 @@ export class EpochFiles {
     this.#contents.set(kind, bytes);
     // The write stays in the queue until `done` returns, so that a write requested by `done` does not start twice.
     this.underWay--;
+    this.written++;
     this.#queue[0]?.done();
     this.#queue.shift();
     this.#next();

@@ -192,6 +192,13 @@ export class Storage {
     return this.#recovery === null && this.#epochs.underWay === 0 && this.#log.durable >= this.#log.lastAppended;
   }
 
+  /** Null if no txn or epoch waits for the disk. Otherwise a number that stays the same until one of them is written. */
+  get awaitedWrite(): number | null {
+    const isWaiting =
+      this.#epochs.underWay > 0 || (this.#recovery === null && this.#log.durable < this.#log.lastAppended);
+    return isWaiting ? this.#log.durable + this.#epochs.written : null;
+  }
+
   /** Whether writes are waiting because the disk is full. */
   get diskIsFull(): boolean {
     return this.disk.isFull;

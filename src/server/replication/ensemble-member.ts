@@ -35,6 +35,7 @@ import { Peer, ROLE_PARTS } from "./peer.ts";
 import type { PeerChart } from "./peer-chart.ts";
 import type { Replica } from "./replica.ts";
 import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-world.ts";
+import { beatMsOf, Suspicion } from "./suspicion/suspicion.ts";
 
 export interface EnsembleMemberOptions {
   readonly config: ServerConfig;
@@ -75,6 +76,7 @@ export class EnsembleMember {
   readonly #peer: Peer;
   readonly #reconfiguration: LiveReconfiguration;
   readonly observed: ObservedServer;
+  readonly suspicion: Suspicion;
   /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
   learnsFrom: ServerId | null = null;
   #ticks = 0;
@@ -97,7 +99,10 @@ export class EnsembleMember {
       membership: this.membership,
       newSocket: () => options.newSocket("election"),
       role: () => this.election!,
+      beatMs: beatMsOf(config),
+      met: (peer) => this.suspicion.tell([peer]),
     });
+    this.suspicion = new Suspicion({ ...options, charts, port: this.#electionPort, member: this });
     this.observed = new ObservedServer({
       ...options,
       voters: () => this.quorum.voters,
@@ -149,9 +154,9 @@ export class EnsembleMember {
     return this.#options.config.standalone ? "" : this.membership.text;
   }
 
-  /** Whether there is a connection to this server's election port. */
+  /** Whether there is a connection to this server's election port that has not fallen silent. */
   reaches(id: ServerId): boolean {
-    return this.#electionPort.channels.reaches(id);
+    return this.#electionPort.reaches(id);
   }
 
   /** A new election connection to this server will not begin with an old answer. */
@@ -186,6 +191,7 @@ export class EnsembleMember {
       this.election.chart.start();
       this.ports.open("election");
     }
+    this.suspicion.chart.start();
     this.#reconfiguration.start();
     this.peer.start();
   }

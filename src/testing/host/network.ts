@@ -111,11 +111,12 @@ export class SimNetwork implements Sockets {
     };
     this.#connections.add(connection);
     const { clock } = this.#options;
-    clock.after(this.#delay(), () => {
+    const handshake = (): void => {
       if (!connection.open) return;
       const listener = this.#listeners.get(address);
-      // If the link is blocked, nothing answers the handshake; the caller's own timeout ends the attempt.
-      if (listener !== undefined && this.#isCut(end.host, listener.host)) return;
+      // If the link is blocked, nothing answers the handshake. It is repeated until the caller's timeout ends the attempt.
+      if (listener !== undefined && this.#isCut(end.host, listener.host))
+        return void clock.after(SYN_RETRY_MS, handshake);
       if (listener === undefined) {
         this.#break(connection, "connection refused");
         return;
@@ -124,7 +125,8 @@ export class SimNetwork implements Sockets {
       clock.after(this.#delay(), () => {
         if (connection.open) end.connected();
       });
-    });
+    };
+    clock.after(this.#delay(), handshake);
     return new SimStream(this, connection, 0);
   }
 
@@ -143,6 +145,14 @@ export class SimNetwork implements Sockets {
     for (const connection of [...this.#connections]) {
       const hosts = connection.ends.map((end) => end?.host);
       if (hosts.includes(a) && hosts.includes(b)) this.destroy(connection, hosts.indexOf(a) as 0 | 1, true);
+    }
+  }
+
+  /** Like a firewall that has lost its state: the open connections to this port, or those of one host, carry nothing more. */
+  forget(port: number, host?: string): void {
+    for (const connection of this.#connections) {
+      if (connection.port === port && (host === undefined || connection.ends.some((end) => end?.host === host)))
+        connection.paused.fill(true);
     }
   }
 
@@ -288,6 +298,7 @@ export class SimNetwork implements Sockets {
   }
 }
 
+const SYN_RETRY_MS = 1000;
 const LATE_RESET_MS = 5000;
 const CUT = 0.2;
 const SHREDDED = 0.05;

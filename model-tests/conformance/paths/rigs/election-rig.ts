@@ -58,6 +58,8 @@ export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachin
           return [];
         case "EPOCH_ESTABLISHED":
           return [{ type, epoch: 2 } as EventObject];
+        case "APPOINTED":
+          return [{ type, vote: vote(others[0] ?? self, 6, 0) } as EventObject];
         case "NOTIFICATION":
           return [
             ...others.flatMap((from) => [
@@ -104,6 +106,8 @@ export class ElectionRig extends RecordingRig {
   /** Sockets that the role has requested and that are not open yet, by peer. */
   readonly #dialled = new Map<number, number>();
   readonly #channels = new Map<number, Channel>();
+  /** By peer: when a vote was sent on its channel after which nothing has arrived. */
+  readonly #unansweredMs = new Map<number, number>();
   /** The last message that each peer should have received. */
   readonly #latest = new Map<number, string>();
   /** Peers to which a connection is being opened. */
@@ -161,6 +165,9 @@ export class ElectionRig extends RecordingRig {
       case "EPOCH_ESTABLISHED":
         this.#voice.role.established(event.epoch);
         return null;
+      case "APPOINTED":
+        this.#voice.role.chart.send(event);
+        return null;
       case "CHANNEL_UP":
         return this.#open(event.peer);
       case "CHANNEL_DOWN":
@@ -171,6 +178,7 @@ export class ElectionRig extends RecordingRig {
   }
 
   #open(peer: number): string | null {
+    if (peer > this.#variant.self || this.#dialled.has(peer)) this.#unansweredMs.delete(peer);
     if (peer > this.#variant.self) {
       const socket = this.#nextAccepted;
       this.#nextAccepted += 2;
@@ -207,6 +215,7 @@ export class ElectionRig extends RecordingRig {
   #notify({ from, vote, state, quorum }: Extract<ElectionEvent, { type: "NOTIFICATION" }>): string | null {
     const channel = this.#channels.get(from);
     if (channel === undefined) return "there is no channel from that server";
+    this.#unansweredMs.delete(from);
     const config = (quorum?.voters ?? []).map((id) => `server.${id}=s${id}:2888:3888:participant\n`).join("");
     const writer = new JuteWriter(256);
     writeNotification(writer, { state, vote, version: NOTIFICATION_VERSION, config });
@@ -271,7 +280,9 @@ export class ElectionRig extends RecordingRig {
   }
 
   #dials(peer: number): string[] {
-    if (this.#channels.has(peer) || this.#asked.has(peer)) return [];
+    const sinceMs = this.#unansweredMs.get(peer) ?? Number.POSITIVE_INFINITY;
+    const answers = this.#channels.has(peer) && this.#voice.nowMs - sinceMs < 1000;
+    if (answers || this.#asked.has(peer)) return [];
     this.#asked.add(peer);
     return [`dial ${peer}`];
   }
@@ -279,6 +290,8 @@ export class ElectionRig extends RecordingRig {
   #sends(to: number, vote: Vote, state: PeerState): string[] {
     const text = `${state} ${textOf(vote)}`;
     this.#latest.set(to, text);
+    if (state === "LOOKING" && this.#channels.has(to) && !this.#unansweredMs.has(to))
+      this.#unansweredMs.set(to, this.#voice.nowMs);
     const wire = this.#channels.has(to) ? [`wire:${to} ${text}`] : this.#dials(to);
     return [`vote:${to} ${text}`, ...wire];
   }

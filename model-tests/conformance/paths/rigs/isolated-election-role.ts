@@ -50,6 +50,8 @@ export class IsolatedElectionRole {
       },
       voted: (_, deliver) => deliver(),
       role: () => this.role,
+      beatMs: 100,
+      met: () => {},
     });
     this.role = new ElectionRole({
       self: config.serverId,

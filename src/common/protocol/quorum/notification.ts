@@ -7,6 +7,7 @@ import { epochOf, NO_EPOCH, NO_ZXID } from "../../../../spec/vocabulary.ts";
 import { ChunkQueue } from "../jute/chunk-queue.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
+import { HEARTBEAT_MARK, type Heartbeat, readHeartbeat } from "./heartbeat.ts";
 
 /** The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the wire. */
 export const NO_LEADER = -1 as ServerId;
@@ -38,11 +39,14 @@ export interface Notification {
   readonly version: number;
   /** The sender's committed config; null if the peer does not send it. */
   readonly config: string | null;
+  /** Whether the sender wants to exchange heartbeats (heartbeat.ts). */
+  readonly beats?: true;
 }
 
 export type ElectionMessage =
   | { readonly type: "INITIAL_MESSAGE"; readonly initial: InitialMessage }
   | { readonly type: "NOTIFICATION"; readonly notification: Notification }
+  | { readonly type: "HEARTBEAT"; readonly heartbeat: Heartbeat }
   /** A complete frame with invalid content; it is skipped, as in FastLeaderElection. */
   | { readonly type: "MALFORMED"; readonly error: JuteError };
 
@@ -85,6 +89,7 @@ export function writeNotification(writer: JuteWriter, notification: Notification
   }
   writer.int(version);
   if (version > 1) writer.ustring(config ?? "");
+  if (notification.beats) writer.int(HEARTBEAT_MARK);
   writer.patchInt(at, writer.offset - at - 4);
 }
 
@@ -103,7 +108,8 @@ export function readNotification(reader: JuteReader): Notification {
   const version = length === 28 || length === 40 ? 0 : reader.int();
   const config = version > 1 ? reader.ustring() : null;
   if (version > 1 && config === null) throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
-  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config };
+  const beats = version > 1 && reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK;
+  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...(beats && { beats }) };
 }
 
 function readOrMinLong(reader: JuteReader, none: number): number {
@@ -197,6 +203,10 @@ export class ElectionDecoder {
 
   #notification(reader: JuteReader): ElectionMessage {
     try {
+      const { bytes, start, end } = this.#queue;
+      if (reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK)
+        return { type: "HEARTBEAT", heartbeat: readHeartbeat(reader) };
+      reader.reset(bytes, start, end);
       return { type: "NOTIFICATION", notification: readNotification(reader) };
     } catch (error) {
       if (error instanceof JuteError) return { type: "MALFORMED", error };

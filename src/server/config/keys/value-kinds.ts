@@ -53,6 +53,12 @@ export function integerFrom(min: number, what: string): ValueKind<number> {
   };
 }
 
+/** 0 switches something off. */
+export function integerOrZero(min: number, what: string): ValueKind<number> {
+  const kind = integer(min, what);
+  return { expected: `${kind.expected}, or 0`, parse: (text) => (text === "0" ? 0 : kind.parse(text)) };
+}
+
 export const ratio: ValueKind<number> = {
   expected: "a number from 0 to 1",
   parse: (value) => (/^(\d+\.?\d*|\.\d+)$/.test(value) && Number(value) <= 1 ? Number(value) : undefined),

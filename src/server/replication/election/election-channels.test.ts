@@ -28,6 +28,7 @@ function channels(self: number) {
     close: (socket) => done.push(`close ${socket}`),
     destroy: (socket) => done.push(`destroy ${socket}`),
     notified: () => null,
+    heartbeat: () => {},
     up: (peer) => done.push(`up ${peer}`),
     down: (peer) => done.push(`down ${peer}`),
   });
@@ -152,4 +153,23 @@ test("invalid messages and long configurations count towards a peer's limit", ()
     it.data(1, message);
     expect(done).toEqual(["up 3", "destroy 1", "down 3"]);
   }
+});
+
+test("a channel that leaves a vote unanswered for a second is replaced, and those before the last are closed", () => {
+  const { it, done, written, clock } = channels(3);
+  const peer = 1 as ServerId;
+  const vote = () => it.send(peer, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
+  vote();
+  it.connected(100);
+  vote();
+  clock.ms += 999;
+  it.connect(peer);
+  expect(done).toEqual(["connect s1", "up 1"]);
+  clock.ms += 1;
+  it.connect(peer);
+  it.connected(101);
+  expect([done.slice(2), written.at(-1)]).toEqual([["connect s1", "up 1"], 101]);
+  it.renew(peer);
+  it.connected(102);
+  expect(done.slice(4)).toEqual(["connect s1", "destroy 100", "up 1"]);
 });

@@ -6,6 +6,7 @@ import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { type Heartbeat, writeHeartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 import {
   ElectionDecoder,
   type InitialMessage,
@@ -47,6 +48,7 @@ export interface ElectionChannelsOptions {
   destroy(socket: number): void;
   /** @returns an error, or null */
   notified(from: ServerId, notification: Notification): string | null;
+  heartbeat(from: ServerId, heartbeat: Heartbeat): void;
   up(peer: ServerId): void;
   /** The peer does not listen, or the connection broke. */
   down(peer: ServerId): void;
@@ -89,6 +91,9 @@ const LIST_CHARACTERS_PER_MESSAGE = 512;
  */
 const REOPEN_INTERVAL_MS = 1000;
 
+/** A channel on which a vote has had no answer for so long may have been forgotten by a firewall, or by its peer. */
+const ANSWER_LIMIT_MS = 1000;
+
 export class ElectionChannels {
   readonly #self: ServerId;
   readonly #options: ElectionChannelsOptions;
@@ -105,6 +110,9 @@ export class ElectionChannels {
   /** When a broken channel was last opened again at once. */
   readonly #reopenedMs = new Map<ServerId, number>();
 
+  /** By socket: when a vote was sent after which nothing has arrived. */
+  readonly #unansweredMs = new Map<number, number>();
+
   constructor(options: ElectionChannelsOptions) {
     this.#self = options.self;
     this.#options = options;
@@ -115,8 +123,23 @@ export class ElectionChannels {
     const bytes = this.#writer.take();
     this.#latest.set(to, bytes);
     const socket = this.#channels.get(to);
-    if (socket !== undefined) this.#options.write(socket, bytes);
-    else this.connect(to);
+    if (socket === undefined) return this.#call(to);
+    this.#options.write(socket, bytes);
+    if (notification.state === "LOOKING" && !this.#unansweredMs.has(socket))
+      this.#unansweredMs.set(socket, this.#options.nowMs());
+  }
+
+  /** Does nothing without a channel. */
+  beat(to: ServerId, heartbeat: Heartbeat): void {
+    const socket = this.#channels.get(to);
+    if (socket === undefined) return;
+    writeHeartbeat(this.#writer, heartbeat);
+    this.#options.write(socket, this.#writer.take());
+  }
+
+  /** The servers to which there is a channel. */
+  get peers(): ServerId[] {
+    return [...this.#channels.keys()];
   }
 
   /** The latest message for this peer will not be sent again. */
@@ -128,8 +151,16 @@ export class ElectionChannels {
     return this.#channels.has(peer);
   }
 
+  /** Opens a channel if there is none, or none that answers. */
   connect(to: ServerId): void {
-    if (!this.#channels.has(to)) this.#call(to);
+    const socket = this.#channels.get(to);
+    const sinceMs = socket === undefined ? Number.NEGATIVE_INFINITY : this.#unansweredMs.get(socket);
+    if (sinceMs !== undefined && this.#options.nowMs() - sinceMs >= ANSWER_LIMIT_MS) this.#call(to);
+  }
+
+  /** Opens a new channel. The present one, if any, is used until then. */
+  renew(to: ServerId): void {
+    this.#call(to);
   }
 
   #call(to: ServerId, untried?: number): void {
@@ -181,6 +212,7 @@ export class ElectionChannels {
     const side = this.#sockets.get(socket);
     if (side === undefined) return;
     side.decoder.push(chunk);
+    this.#unansweredMs.delete(socket);
     try {
       for (let message = side.decoder.next(); message !== null; message = side.decoder.next()) {
         if (message.type === "INITIAL_MESSAGE") {
@@ -192,6 +224,9 @@ export class ElectionChannels {
             message: "an invalid election message was ignored",
             data: { from: side.peer, address: side.address, reason: message.error.message },
           });
+        } else if (message.type === "HEARTBEAT") {
+          // These are not counted: they are not answered, and a server that was paused reads hundreds at once.
+          if (side.peer !== null) this.#options.heartbeat(side.peer, message.heartbeat);
         } else if (side.peer !== null) {
           this.#count(
             side.peer,
@@ -229,7 +264,7 @@ export class ElectionChannels {
   closed(socket: number): void {
     const side = this.#sockets.get(socket);
     if (side === undefined) return;
-    this.#sockets.delete(socket);
+    this.#forget(socket);
     const { peer } = side;
     if (peer === null) return;
     if (this.#connecting.get(peer) === socket) {
@@ -291,15 +326,23 @@ export class ElectionChannels {
     const old = this.#channels.get(peer);
     this.#channels.set(peer, socket);
     // The accepting side closes the older connection. If this side did, the peer could notice the end before it
-    // receives the new introduction.
+    // receives the new introduction. But it does close the one before that, which a silent peer would never close.
     if (old !== undefined && old !== socket && peer > this.#self) this.#drop(old);
+    for (const [other, side] of this.#sockets)
+      if (side.kind === "outgoing" && side.peer === peer && side.keep && other !== old && other !== socket)
+        this.#drop(other);
     this.#options.up(peer);
     const latest = this.#latest.get(peer);
     if (latest !== undefined) this.#options.write(socket, latest);
   }
 
-  #drop(socket: number): void {
+  #forget(socket: number): void {
     this.#sockets.delete(socket);
+    this.#unansweredMs.delete(socket);
+  }
+
+  #drop(socket: number): void {
+    this.#forget(socket);
     this.#options.destroy(socket);
   }
 }

@@ -116,6 +116,17 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     return isQuorum(quorum, (id) => id !== without && present.has(id));
   }
 
+  /** The ids of the synchronized followers. */
+  followers(): ServerId[] {
+    return Array.from(this.#synced(), ({ sid }) => sid);
+  }
+
+  /** Pings the synchronized learners that expect it more often than every half tick. */
+  pingLearners(expects: (sid: ServerId) => boolean): void {
+    if (this.broadcast === null) return;
+    for (const handler of this.streaming()) if (expects(handler.sid)) this.ping(handler);
+  }
+
   /** The synchronized follower with this id. */
   follower(sid: ServerId): LearnerHandler | undefined {
     for (const handler of this.#synced()) if (handler.sid === sid) return handler;

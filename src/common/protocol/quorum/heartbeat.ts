@@ -1,0 +1,53 @@
+/**
+ * Heartbeats on the election port (decision 13). They are frames like notifications, with a first field that is no
+ * server state. A server gets them only after it has ended a notification with that same field, which Apache ZooKeeper
+ * ignores and never sends. If Apache has replaced that server since, it skips them for their unknown state.
+ */
+import type { Status } from "../../../../spec/suspicion/outlook.ts";
+import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
+import { JuteError, type JuteReader } from "../jute/jute-reader.ts";
+import type { JuteWriter } from "../jute/jute-writer.ts";
+
+/** "BEAT" in ASCII. */
+export const HEARTBEAT_MARK = 0x42454154;
+
+export interface Heartbeat extends Status {
+  /** Whether the sender hears the receiver. */
+  readonly hearsUs: boolean;
+  /** The sender's interval between heartbeats. */
+  readonly beatMs: number;
+}
+
+const FLAGS = ["isLooking", "isEstablished", "isFit", "seesVacancy", "isElectable", "hearsUs"] as const;
+const DISKS = ["works", "slow", "stalled"] as const;
+
+/** One frame, with its length. */
+export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
+  const at = writer.offset;
+  writer.int(0);
+  writer.int(HEARTBEAT_MARK);
+  writer.int(heartbeat.beatMs);
+  writer.int(FLAGS.reduce((bits, flag, bit) => bits | (Number(heartbeat[flag]) << bit), 0));
+  writer.int(DISKS.indexOf(heartbeat.disk));
+  writer.long(heartbeat.leader ?? -1);
+  writer.long(heartbeat.currentEpoch);
+  writer.long(heartbeat.zxid);
+  writer.patchInt(at, writer.offset - at - 4);
+}
+
+/** Reads what follows the mark. Later versions may add fields. @throws JuteError */
+export function readHeartbeat(reader: JuteReader): Heartbeat {
+  const [beatMs, bits, disk] = [reader.int(), reader.int(), DISKS[reader.int()]];
+  if (disk === undefined || beatMs < 1)
+    throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
+  const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
+  const flags = Object.fromEntries(FLAGS.map((flag, bit) => [flag, (bits & (1 << bit)) !== 0]));
+  return {
+    ...(flags as Record<(typeof FLAGS)[number], boolean>),
+    beatMs,
+    disk,
+    leader: leader < 0 ? null : leader,
+    currentEpoch,
+    zxid,
+  };
+}

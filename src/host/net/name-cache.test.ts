@@ -1,0 +1,45 @@
+import type { LookupAddress } from "node:dns";
+import { expect, test } from "vitest";
+import { cachingLookup } from "./name-cache.ts";
+
+function nameService() {
+  const questions: ((error: Error | null, addresses: LookupAddress[]) => void)[] = [];
+  const lookup = cachingLookup((_, done) => questions.push(done));
+  const ask = () => new Promise((resolve) => lookup("zk1", {}, (error, address) => resolve(error?.message ?? address)));
+  const answer = (address: string) => questions.shift()!(null, [{ address, family: 4 }]);
+  return { questions, ask, answer };
+}
+
+test("a name that has moved leads to its new address", async () => {
+  const { ask, answer } = nameService();
+  for (const address of ["10.0.0.1", "10.0.0.2"]) {
+    const asked = ask();
+    answer(address);
+    expect(await asked).toBe(address);
+  }
+});
+
+test("while the name service fails or hangs, the last address is used, and it is asked once at a time", async () => {
+  const { questions, ask, answer } = nameService();
+  const first = ask();
+  questions.shift()!(new Error("EAI_AGAIN"), []);
+  expect(await first).toBe("EAI_AGAIN");
+  void ask();
+  answer("10.0.0.1");
+  const failing = ask();
+  questions.shift()!(new Error("EAI_AGAIN"), []);
+  expect(await Promise.all([failing, ask(), ask()])).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.1"]);
+  expect(questions).toHaveLength(1);
+  // The late answer serves the next connection.
+  answer("10.0.0.2");
+  expect(await ask()).toBe("10.0.0.2");
+});
+
+test("a name that no longer exists is forgotten", async () => {
+  const { questions, ask, answer } = nameService();
+  void ask();
+  answer("10.0.0.1");
+  const gone = ask();
+  questions.shift()!(Object.assign(new Error("gone"), { code: "ENOTFOUND" }), []);
+  expect(await gone).toBe("gone");
+});
