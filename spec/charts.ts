@@ -26,6 +26,7 @@ import {
   PEER_EVENTS,
   RECONFIG_EVENTS,
   RECOVERY_EVENTS,
+  SCRUB_EVENTS,
   SERVER_CONNECTION_EVENTS,
   SERVING_EVENTS,
   SESSION_EVENTS,
@@ -39,6 +40,7 @@ import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
+import { scrubMachine } from "./storage/scrub.machine.ts";
 import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 
 export interface Chart {
@@ -151,6 +153,13 @@ export const charts: readonly Chart[] = [
     machine: recoveryMachine,
     sources: RECOVERY_EVENTS,
     origin: "ZooKeeper (ATC 2010), section 4.3; FileTxnSnapLog.restore",
+  },
+  {
+    role: "Storage",
+    title: "How a running server verifies its files; one per server.",
+    machine: scrubMachine,
+    sources: SCRUB_EVENTS,
+    origin: "TigerBeetle's scrubber; decision 14",
   },
   {
     role: "Client",

@@ -18,6 +18,7 @@ import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
+import type { ScrubEvent } from "./storage/scrub.machine.ts";
 import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
 
 /**
@@ -30,6 +31,7 @@ type Sources<Event extends { readonly type: string }> = Readonly<Record<Event["t
 
 export const PEER_EVENTS: Sources<PeerEvent> = {
   RECOVERED: "disk",
+  TREE_DIFFERS: "wire",
   STORAGE_FAILED: "disk",
   MEMBERSHIP_CHANGED: "inside",
   ACCEPTED_EPOCH_WRITTEN: "disk",
@@ -238,6 +240,7 @@ export const RECOVERY_EVENTS: Sources<RecoveryEvent> = {
   LOGS_HOLD_TXNS: "disk",
   REPLAYED: "disk",
   CUT_MADE: "disk",
+  FILES_SET_ASIDE: "disk",
   SNAPSHOT_CREATED: "disk",
   EPOCHS_READ: "disk",
   EPOCH_WRITTEN: "disk",
@@ -289,4 +292,13 @@ export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
   HISTORY_ELSEWHERE: "wire",
   DISK_STALLED: "clock",
   DISK_ANSWERED: "disk",
+};
+
+export const SCRUB_EVENTS: Sources<ScrubEvent> = {
+  RESTED: "clock",
+  FILES_WHOLE: "disk",
+  DAMAGE_FOUND: "disk",
+  SNAPSHOT_COVERS: "disk",
+  FILES_SET_ASIDE: "disk",
+  INTERRUPTED: "inside",
 };

@@ -107,3 +107,12 @@ groups:
         expr: zoetrope_election_constrained == 1
         labels: { severity: critical }
         annotations: { summary: "Only {{ $labels.instance }} reaches a quorum, and it lacks the newest history" }
+      - alert: WaitsForRepair
+        expr: zoetrope_damaged == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} has lost its history, and no intact quorum has repaired it" }
+      - alert: FilesWereDamaged
+        expr: zoetrope_repairs > 0 or zoetrope_scrub_findings > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory" }

@@ -1,5 +1,6 @@
 /** Finds the periods without faults: rules with time limits apply only there. */
 import type { History } from "../history/history.ts";
+import { isWrite, Outcome } from "../history/operations.ts";
 
 /** A period with a fault; times in µs. */
 export interface Band {
@@ -48,6 +49,26 @@ export function outagesOf({ operations, endedAt }: History): { readonly from: nu
     if (next < count && asked[next]! < to - OUTAGE_US) outages.push({ from, to });
   }
   return outages;
+}
+
+/**
+ * For each band, the longest time in µs without a successful write from its start on, until the next fault after its
+ * end has begun. null: no write was asked for in that time.
+ */
+export function timesWithoutWrites(history: History, bands: readonly Band[], untilUs: number): (number | null)[] {
+  const { count, op, outcome, invoked, completed } = history.operations;
+  const asked = invoked.subarray(0, count).filter((_, i) => isWrite(op[i]!));
+  const written = completed.subarray(0, count).filter((_, i) => isWrite(op[i]!) && outcome[i] === Outcome.ok);
+  const times = [...written.sort().filter((at) => at < untilUs), untilUs];
+  return bands.map(({ from, to }) => {
+    const end = Math.min(untilUs, bands.find((next) => next.from > to)?.from ?? untilUs);
+    if (!asked.some((at) => at >= from && at <= end)) return null;
+    const first = times.findIndex((at) => at > from);
+    let longest = 0;
+    for (let i = first, last = from; i >= 0 && last < end; last = times[i++]!)
+      longest = Math.max(longest, times[i]! - last);
+    return longest;
+  });
 }
 
 export class FaultFreePeriods {

@@ -5,7 +5,7 @@
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
-import { bandsOf } from "./fault-free-periods.ts";
+import { bandsOf, timesWithoutWrites } from "./fault-free-periods.ts";
 import type { Doubt } from "./violation.ts";
 
 export interface Figures {
@@ -22,6 +22,8 @@ export interface Figures {
   readonly offeredPerSecond: number;
   /** Share of operations with a known result, among those invoked outside of faults since the load began. */
   readonly determinateShare: number;
+  /** For each fault: the longest time in ms without a successful write; null if no client wanted to write. */
+  readonly withoutWritesMs: readonly { readonly fault: string; readonly ms: number | null }[];
   /** For each healed fault: time in ms until the required share of the initial throughput was reached; null: never. */
   readonly recoveriesMs: readonly { readonly fault: string; readonly ms: number | null }[];
 }
@@ -70,6 +72,10 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
     seconds: history.endedAt / 1e6,
     offeredPerSecond: phases.length === 0 && offered === 0 ? 0 : offered / seconds,
     determinateShare: outside === 0 ? 1 : determinate / outside,
+    withoutWritesMs: timesWithoutWrites(history, bands, workEnds(history)).map((us, i) => ({
+      fault: bands[i]!.fault,
+      ms: us === null ? null : Math.round(us / 1000),
+    })),
     recoveriesMs: recoveries(bands, answers, loadFrom, workEnds(history), floors.recoveredShare ?? DEFAULT_SHARE),
   };
 }

@@ -63,6 +63,8 @@ export interface Route {
   readonly connections: number;
   /** Resets every connection. */
   reset(): unknown;
+  /** The open connections carry nothing more, and nobody is told; new ones work. The result resets the former. */
+  forget(): Lift;
 }
 
 /** Routes from one group of clients to every server, so that this group can be isolated or moved separately. */

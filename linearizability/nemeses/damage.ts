@@ -1,15 +1,19 @@
 /**
- * Damages or removes files of a stopped server. This affects only a minority, and no other fault is injected until the
- * server has caught up.
+ * Damages or removes files of servers. What a server can notice and repair is combined with other faults. For the rest,
+ * such as an empty directory, no other fault is injected until the server has caught up.
  */
+import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
+import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
+import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/log/log-format.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { DataFiles, Machine } from "../cluster/testbed.ts";
+import type { DataFiles, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
 /** Time in ms for a damaged server to start serving; after that it gets an empty directory. */
 const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
+const NEEDS_OTHERS = "the other servers must be a quorum";
 
 /** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
 type Damage = (files: DataFiles, random: Random) => string | null;
@@ -32,7 +36,7 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       await context.hold(context.random.int(100, 1500));
       member.start();
       if (await serves(context, member, PATIENCE_MS)) return;
-      // The server refuses to start with these files, and the operator replaces them by an empty directory.
+      // Apache ZooKeeper refuses to start with these files, and the operator replaces them by an empty directory.
       context.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
       await member.kill();
       setAside(files);
@@ -156,6 +160,7 @@ const damagedSnapshot: Damage = (files, random) => {
   const file = namesOf(files, "snapshot.").at(-1);
   if (file === undefined) return null;
   const bytes = files.read(file);
+  if (bytes.length === 0) return null;
   if (random.chance(0.5)) {
     files.write(file, bytes.subarray(0, random.int(0, bytes.length - 1)));
     return `${file} cut`;
@@ -183,8 +188,76 @@ const wiped: Damage = (files) => {
   return "its data directory emptied";
 };
 
+/** From a txn on that the server knows to be committed. */
+const erasedLogEnd: Damage = (files, random) => {
+  const file = namesOf(files, "log.").at(-1);
+  if (file === undefined || !files.names().includes(COMMIT_MARK_FILE)) return null;
+  const committed = Number.parseInt(files.read(COMMIT_MARK_FILE).toString("latin1"), 16);
+  const bytes = files.read(file);
+  const scanner = new RecordScanner(bytes.length);
+  scanner.reset(bytes, LOG_HEADER_BYTES);
+  const starts: number[] = [];
+  while (scanner.next() && scanner.zxid <= committed) starts.push(scanner.recordAt);
+  if (starts.length === 0) return null;
+  const from = random.pick(starts.slice(-3)) + random.pick([0, 5, 30]);
+  files.keep([file]);
+  files.write(file, random.chance(0.5) ? bytes.subarray(0, from) : bytes.fill(0, from));
+  return `${file} erased from byte ${from} on`;
+};
+
+/** A server does not start if both files with its promise are lost, so one is damaged only while the other is whole. */
+const unreadableEpoch: Damage = (files, random) => {
+  const promises = ["acceptedEpoch", ACCEPTED_COPY];
+  const [first, second] = promises.map((file) => (files.names().includes(file) ? files.read(file).toString() : ""));
+  const isTwice = first === second && /^\d+$/.test(first!);
+  const file = random.pick(["currentEpoch", ...(isTwice ? promises : [])]);
+  if (!files.names().includes(file)) return null;
+  const text = random.pick(["", "x", "-7", "\0\0"]);
+  files.write(file, Buffer.from(text));
+  return `${file} reads ${JSON.stringify(text)}`;
+};
+
+/** The servers whose disks are bad in this run. Damage can stay unnoticed for long, so they are always the same. */
+const fragile = new WeakMap<Testbed, readonly Machine[]>();
+
+export const BIT_ROT: Nemesis = {
+  name: "bit-rot",
+  about: "any file of a fixed minority is damaged, while the server runs or is down, and nobody helps it",
+  kind: "process",
+  lacks: ({ kind, servers }) =>
+    kind !== "zoetrope" ? "it needs servers that repair themselves" : servers < 3 ? NEEDS_OTHERS : null,
+  prepare: (cluster, random) => {
+    const { servers, voters, quorum } = cluster;
+    const observers = servers.filter((server) => !voters.includes(server));
+    fragile.set(cluster, [...random.shuffled(voters).slice(quorum), ...observers]);
+  },
+  strike: async (context, holdMs) => {
+    const { cluster, random } = context;
+    const member = random.pick(fragile.get(cluster)!);
+    const files = cluster.disks.files(member);
+    const anyTime = [damagedLogMiddle, damagedLogMiddle, damagedSnapshot, unreadableEpoch];
+    const strike = (damages: readonly Damage[]): void =>
+      context.point([member.id], `server ${member.id}: ${random.pick(damages)(files, random) ?? "nothing to damage"}`);
+    // The file is read and written as a whole, so the server must not write to it meanwhile.
+    const isPaused = member.healthy && random.chance(0.3);
+    await context.fault([member.id], `files of server ${member.id} while it ${isPaused ? "runs" : "is down"}`, {
+      inject: async () => {
+        if (isPaused) member.pause();
+        else {
+          member.heldDown = true;
+          await member.kill();
+        }
+        await context.hold(20);
+        if (!member.healthy) strike(member.running ? anyTime : [...anyTime, erasedLogEnd]);
+      },
+      during: async () => isPaused || context.hold(holdMs),
+      heal: () => (isPaused ? member.resume() : startAll([member])),
+    });
+  },
+};
+
 function nemesis(name: string, about: string, kind: string, damage: Damage): Nemesis {
-  const lacks: Nemesis["lacks"] = ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null);
+  const lacks: Nemesis["lacks"] = ({ servers }) => (servers < 3 ? NEEDS_OTHERS : null);
   return { name, about, kind: "process", exclusive: true, lacks, strike: (context) => damaged(context, kind, damage) };
 }
 
@@ -194,4 +267,5 @@ export const DAMAGE_NEMESES: readonly Nemesis[] = [
   nemesis("corrupt-snapshot", "a server's newest snapshot is damaged while it is down", "snapshot", damagedSnapshot),
   nemesis("corrupt-epoch", "a server's epoch file is damaged while it is down", "epoch file", damagedEpoch),
   nemesis("wipe", "a server comes back with an empty data directory", "data directory", wiped),
+  BIT_ROT,
 ];

@@ -1,8 +1,9 @@
 /** Faults of links: slow, uneven, silent, or broken in the middle of a message. */
 
 import type { Disturbance } from "../cluster/network/wire.ts";
-import type { Route } from "../cluster/testbed.ts";
+import type { Lift, Route } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
+import { startAll } from "./processes.ts";
 
 interface Plan {
   readonly targets: readonly number[];
@@ -145,7 +146,33 @@ const resetOne: Nemesis = {
   },
 };
 
+const forgottenLinks: Nemesis = {
+  name: "forgotten-links",
+  about: "a firewall forgets the election connections, and then the leader is killed",
+  kind: "network",
+  changesLeader: true,
+  lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
+  strike: async (context, holdMs) => {
+    const leader = await context.leader();
+    const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");
+    let lifts: readonly Lift[] = [];
+    await context.fault([leader.id], `election connections forgotten, and server ${leader.id} killed`, {
+      inject: () => {
+        lifts = links.map((link) => link.forget());
+        leader.heldDown = true;
+        return leader.kill();
+      },
+      during: () => context.hold(holdMs),
+      heal: () => {
+        for (const lift of lifts) lift();
+        startAll([leader]);
+      },
+    });
+  },
+};
+
 export const LINK_NEMESES: readonly Nemesis[] = [
+  forgottenLinks,
   resetOne,
   slow,
   jitter,

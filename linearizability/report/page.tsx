@@ -100,10 +100,11 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
   });
 }
 
-/** The time to regain the throughput after each fault. */
+/** The time without writes during each fault, and the time to regain the throughput after it. */
 function recoveries({ history, figures }: Judgement) {
   const known = new Map(figures.recoveriesMs.map(({ fault, ms }) => [fault, ms]));
-  const rows = bandsOf(history).map(({ fault, nemesis, from, to }) => {
+  const rows = bandsOf(history).map(({ fault, nemesis, from, to }, at) => {
+    const stalledMs = figures.withoutWritesMs[at]?.ms ?? null;
     const ms = known.get(`${fault} (${nemesis})`);
     const took =
       ms === undefined ? (
@@ -114,10 +115,10 @@ function recoveries({ history, figures }: Judgement) {
         `${(ms / 1000).toFixed(1)} s`
       );
     const lasted = to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
-    return { cells: [fault, clock(from), lasted, took] };
+    return { cells: [fault, clock(from), lasted, stalledMs === null ? "–" : `${whole(stalledMs)} ms`, took] };
   });
   if (rows.length === 0) return <p>There was no fault.</p>;
-  return <Table head={["fault", "at", "lasted", "throughput regained after"]} rows={rows} numbersFrom={3} />;
+  return <Table head={["fault", "at", "lasted", "without writes", "throughput regained after"]} rows={rows} numbersFrom={3} />;
 }
 
 function outcomes({ history: { operations } }: Judgement) {

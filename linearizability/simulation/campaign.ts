@@ -15,6 +15,8 @@ export interface CampaignOptions {
   readonly seeds: number | undefined;
   readonly forMs: number;
   readonly threads: number;
+  /** See `scheduleOf`. */
+  readonly focus: string | undefined;
   /** Called after each run. Returns whether to go on. */
   ran(seed: number, outcome: Outcome): boolean;
 }
@@ -27,16 +29,20 @@ export class Campaign {
   readonly #awaited = new Map<string, number>();
   readonly #entered = new Set<string>();
 
-  async run({ from, seeds, forMs, threads, ran }: CampaignOptions): Promise<void> {
+  async run({ from, seeds, forMs, threads, focus, ran }: CampaignOptions): Promise<void> {
     const untilMs = performance.now() + forMs;
     let next = from;
     let goesOn = true;
     const work = async (): Promise<void> => {
       const worker = new Worker(new URL("./worker.js", import.meta.url), {
+        workerData: focus,
         resourceLimits: { maxYoungGenerationSizeMb: 96 },
       });
       while (goesOn && (seeds === undefined ? performance.now() < untilMs : next < from + seeds)) {
-        const seed = this.#choose(Array.from({ length: seeds === undefined ? CANDIDATES : 1 }, () => next++));
+        const seed = this.#choose(
+          Array.from({ length: seeds === undefined ? CANDIDATES : 1 }, () => next++),
+          focus,
+        );
         worker.postMessage(seed);
         const [outcome] = (await once(worker, "message", { signal: AbortSignal.timeout(LONGEST_RUN_MS) }).catch(
           (cause: unknown) => {
@@ -66,9 +72,9 @@ export class Campaign {
       .filter(([, nemeses]) => nemeses.length > 0);
   }
 
-  #choose(seeds: readonly number[]): number {
+  #choose(seeds: readonly number[], focus: string | undefined): number {
     const rated = seeds.map((seed) => {
-      const pairs = scheduleOf(seed).strikes.flatMap(({ when, nemesis }) =>
+      const pairs = scheduleOf(seed, focus).strikes.flatMap(({ when, nemesis }) =>
         when ? [`${when.state} × ${nemesis}`] : [],
       );
       // A pair that many runs have waited for in vain may be impossible.

@@ -9,6 +9,7 @@ import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts"
 import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { NEMESES } from "../nemeses/index.ts";
 import { Campaign } from "./campaign.ts";
 import { AIMABLE, describeSchedule, Schedule, STATES, scheduleOf } from "./schedule.ts";
 import { shrink } from "./shrink.ts";
@@ -34,6 +35,9 @@ const command = commandLine(
   )
   .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
   .option("--threads <n>", "number of runs at the same time", integer(1), availableParallelism())
+  .addOption(
+    new Option("--focus <nemesis>", "every fourth fault is of this kind").choices(NEMESES.map(({ name }) => name)),
+  )
   .option("--keep-going", "lists all failing seeds, and shrinks none")
   .option("--unreached", "lists the pairs of a state and a fault that no run has reached")
   .optionsGroup("One run:")
@@ -52,7 +56,7 @@ async function main(options: Options): Promise<number> {
   const failing = seed === undefined && file === undefined ? await campaign(options) : [seed ?? 0];
   if (failing.length === 0) return 0;
   if (seed === undefined && file === undefined && (options.keepGoing || !options.explain)) return 1;
-  const schedule = file === undefined ? scheduleOf(failing[0]!) : readJsonFile(Schedule, file);
+  const schedule = file === undefined ? scheduleOf(failing[0]!, options.focus) : readJsonFile(Schedule, file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
   const { operations, faults, leaderChanges } = outcome.counts;
@@ -69,17 +73,18 @@ async function main(options: Options): Promise<number> {
 
 /** @returns the seeds that have failed */
 async function campaign({ from = randomInt(1e9), ...options }: Options): Promise<number[]> {
-  const { seeds, seconds, threads, keepGoing = false } = options;
+  const { seeds, seconds, threads, focus, keepGoing = false } = options;
   const campaign = new Campaign();
   const failing: number[] = [];
   console.log(`Seeds from ${from} on, ${seeds === undefined ? `for ${seconds} s` : `${seeds} of them`}.`);
   const progress = setInterval(() => console.log(totalsOf(campaign)), PROGRESS_MS).unref();
   await campaign.run({
-    ...{ from, seeds, threads, forMs: seconds * 1000 },
+    ...{ from, seeds, threads, focus, forMs: seconds * 1000 },
     ran: (seed, outcome) => {
       if (outcome.failures.length === 0) return true;
       failing.push(seed);
-      console.log(`\nseed ${seed}: ${verdictOf(outcome)}\n  replay: npm run simulate -- --seed ${seed} --verbose\n`);
+      const replay = `npm run simulate -- --seed ${seed}${focus === undefined ? "" : ` --focus ${focus}`} --verbose`;
+      console.log(`\nseed ${seed}: ${verdictOf(outcome)}\n  replay: ${replay}\n`);
       return keepGoing;
     },
   });

@@ -105,12 +105,17 @@ const PACES = [
 /** These add many clients, so they are in few schedules. */
 const COSTLY = ["connection-storm", "slow-readers"];
 
+const CHANGE_VOTERS = ["reconfig", "resize"];
+
 function draw<T>(arbitrary: fc.Arbitrary<T>, seed: number): T {
   return fc.sample(arbitrary, { seed, numRuns: 1, unbiased: true })[0]!;
 }
 
-/** The same seed gives the same schedule, as long as the lists of nemeses, workloads and states are the same. */
-export function scheduleOf(seed: number): Schedule {
+/**
+ * The same seed gives the same schedule, as long as the lists of nemeses, workloads and states are the same.
+ * `focus`: a nemesis that takes the place of every fourth strike, among three voters or more that stay the same.
+ */
+export function scheduleOf(seed: number, focus?: string): Schedule {
   const names = NEMESES.map(({ name }) => name);
   const swarm = fc.record({
     pace: fc.constantFrom(...PACES),
@@ -176,7 +181,12 @@ export function scheduleOf(seed: number): Schedule {
   const drawn = draw(schedule, seed);
   // Whether a snapshot is read again, and by whom, depends on other features, so this one must be frequent.
   const features = [...new Set([...(draw(fc.boolean(), seed ^ 1) ? [FUZZY_SNAPSHOTS] : []), ...drawn.features])];
-  return { ...drawn, seed, features, strikes: drawn.strikes.toSorted((a, b) => a.atMs - b.atMs) };
+  const strikes = drawn.strikes.toSorted((a, b) => a.atMs - b.atMs);
+  if (focus === undefined) return { ...drawn, seed, features, strikes };
+  const focused = strikes.map((one, at) =>
+    at % 4 === 0 || CHANGE_VOTERS.includes(one.nemesis) ? { ...one, nemesis: focus } : one,
+  );
+  return { ...drawn, seed, features, strikes: focused, voters: Math.max(3, drawn.voters) };
 }
 
 /** One line for the ensemble and its load, and one for each strike. */

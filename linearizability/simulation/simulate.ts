@@ -13,7 +13,7 @@ import { serverLogOf } from "../checker/witness/server-log.ts";
 import type { Machine } from "../cluster/testbed.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
-import { DAMAGE_NEMESES } from "../nemeses/damage.ts";
+import { BIT_ROT, DAMAGE_NEMESES } from "../nemeses/damage.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
 import { FaultAdmission } from "../nemeses/strike.ts";
@@ -81,6 +81,9 @@ function nemesesOf({ strikes, lasting, voters, observers, workloads }: Schedule)
     if (!named(name) || (lacks?.({ kind: "zoetrope", servers: voters }) ?? null) !== null) return false;
     // After a reconfig, neither zoo.cfg nor an empty directory tells a server who its peers are.
     if (exclusive && named("reconfig")) return false;
+    // Its minority must remain one.
+    if (name === BIT_ROT.name) return !named("reconfig") && !named("resize");
+    if (exclusive && named(BIT_ROT.name)) return false;
     if (name === "slow-readers") return !workloads.includes("limits");
     return name !== "resize" || observers === 0;
   });
@@ -266,8 +269,9 @@ class Simulation {
     const { seed, lasting, faultMs, tickTimeMs, syncLimitTicks } = this.#schedule;
     const cluster = this.#cluster;
     if (lasting === null || !context.running) return;
-    // A reconfig may still be under way, which would change what a quorum is.
-    if (this.#nemeses.some(({ name }) => name === "reconfig")) await cluster.serves(60_000).catch(() => {});
+    // A reconfig or a repair may still be under way, which would change who can be a quorum.
+    if (this.#nemeses.some(({ name }) => name === "reconfig" || name === BIT_ROT.name))
+      await cluster.serves(60_000).catch(() => {});
     const random = Random.of(seed, "lasting");
     const core = random.shuffled(cluster.voters).slice(0, cluster.quorum);
     const end = new AbortController();

@@ -42,6 +42,8 @@ export class SimulatedMachine implements Machine {
   readonly process: SimServer;
   heldDown = false;
   excused: string | null = null;
+  /** Whether its files have ever been changed from outside. */
+  #wasDamaged = false;
   readonly #options: MachineOptions;
   /** The monotonic clock showed `atMs` at the virtual time `sinceMs`. */
   #drift = { rate: 1, sinceMs: 0, atMs: 0 };
@@ -81,7 +83,8 @@ export class SimulatedMachine implements Machine {
       diskDelayMs: () => [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs()),
       report: (report) => {
         const hasSlowDisk = this.#diskDelays.size > 0 && report.data?.["code"] === "DISK_STALLED";
-        monitor.reported(this.id, report, this.#isExcused || hasSlowDisk);
+        const hasDamage = this.#wasDamaged && ["DAMAGED", "SCRUB_FOUND_DAMAGE"].includes(String(report.data?.["code"]));
+        monitor.reported(this.id, report, this.#isExcused || hasSlowDisk || hasDamage);
         options.reported(this, report);
       },
       observed: ({ server }, { type }, effects) => {
@@ -184,8 +187,12 @@ export class SimulatedMachine implements Machine {
     return {
       names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),
       read: (name) => Buffer.from(disk.files(areaOf(name)).get(name)!),
-      write: (name, bytes) => disk.put(areaOf(name), name, bytes),
+      write: (name, bytes) => {
+        this.#wasDamaged = true;
+        disk.put(areaOf(name), name, bytes);
+      },
       remove: (name) => {
+        this.#wasDamaged = true;
         for (const area of AREAS) disk.remove(area, name);
       },
       keep: (names) => void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),

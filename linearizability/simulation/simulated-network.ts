@@ -141,6 +141,14 @@ class SimulatedRoute implements Route {
   reset(): void {
     for (const connection of this.open) connection.reset();
   }
+
+  forget(): () => void {
+    const connections = [...this.open];
+    for (const connection of connections) connection.isForgotten = true;
+    return () => {
+      for (const connection of connections) connection.reset();
+    };
+  }
 }
 
 class Connection {
@@ -151,6 +159,7 @@ class Connection {
   readonly #route: SimulatedRoute;
   readonly #listener: () => Accept | undefined;
   #isHalfOpen = false;
+  isForgotten = false;
 
   constructor(medium: Medium, route: SimulatedRoute, end: StreamEnd, listener: () => Accept | undefined) {
     this.#medium = medium;
@@ -273,7 +282,7 @@ class Socket implements Stream {
     if (this.#isReset) return;
     this.#isReset = true;
     this.#loseSome();
-    if (this.#wire.hold) this.#segments = [];
+    if (this.#wire.hold || this.#connection.isForgotten) this.#segments = [];
     this.isEnding = false;
     this.#lastDueMs = 0;
     this.expect(RESET);
@@ -301,7 +310,7 @@ class Socket implements Stream {
   }
 
   get #isHeld(): boolean {
-    return this.#isPaused || (this.#wire.hold && !this.#isReset);
+    return this.#isPaused || ((this.#wire.hold || this.#connection.isForgotten) && !this.#isReset);
   }
 
   readonly #arrive = (): void => {

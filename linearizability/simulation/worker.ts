@@ -1,5 +1,5 @@
 /** A thread of `npm run simulate`: receives seeds, and answers with their outcomes. null ends it. */
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { scheduleOf } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
@@ -8,5 +8,5 @@ Error.stackTraceLimit = 0;
 
 parentPort!.on("message", async (seed: number | null) => {
   if (seed === null) parentPort!.close();
-  else parentPort!.postMessage(await simulate(scheduleOf(seed)));
+  else parentPort!.postMessage(await simulate(scheduleOf(seed, workerData as string | undefined)));
 });

@@ -18,6 +18,7 @@ const CHECKS: Readonly<Record<string, string>> = {
   mutants: "node build/model-tests/suite/main.js --mutants",
   paths: "node build/model-tests/conformance/paths/main.js",
   simulator: `${SIMULATE} --seeds 300`,
+  damage: `${SIMULATE} --seeds 40 --focus bit-rot`,
   recipes: `RECIPE_RUNS=25 ${TEST} simulation/recipes`,
   deployments: `DEPLOYMENTS=1 ${TEST} test/deployments`,
   sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,

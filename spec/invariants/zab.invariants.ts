@@ -275,6 +275,39 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   },
 ];
 
+/**
+ * With damaged disks, these two replace I4 and EpochsNeverDecrease: the damage itself removes txns, and a server without
+ * a history has NO_EPOCH.
+ */
+export const REPAIR_INVARIANT: ZabInvariant = {
+  id: "R1",
+  name: "CommittedIsNotOutvoted",
+  sentence: "Every quorum of servers that have a vote includes one whose disk has each committed txn.",
+  holds: (view) =>
+    view.ghost.committed.every(
+      (txn) =>
+        !view.isQuorum(({ durable, currentEpoch }) => currentEpoch !== NO_EPOCH && !holds(durable ?? NOTHING, txn)),
+    ),
+};
+
+export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
+  id: "R2",
+  name: "PromisesOutliveDamage",
+  sentence: "acceptedEpoch decreases, or currentEpoch does so without the loss of the vote.",
+  happens: (before, after) =>
+    after.acceptedEpoch < before.acceptedEpoch ||
+    (after.currentEpoch < before.currentEpoch && after.currentEpoch !== NO_EPOCH),
+};
+
+export const REPAIR_GOAL: ZabInvariant = {
+  id: "R3",
+  name: "a server without a vote has the committed txns again",
+  sentence: "A damaged server has received a leader's tree.",
+  holds: ({ servers, ghost }) =>
+    ghost.committed.length > 0 &&
+    servers.some(({ currentEpoch, tree }) => currentEpoch === NO_EPOCH && isAbout(ghost.committed, tree ?? NOTHING)),
+};
+
 /** States that must be reachable from every state without further faults. */
 export const ZAB_LIVENESS: readonly ZabInvariant[] = [
   {

@@ -6,7 +6,7 @@
 import { assign } from "xstate";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
-import { including, peerSetup } from "./setup.ts";
+import { including, peerSetup, treeDiffers } from "./setup.ts";
 
 const toSettling = "#peer.settling";
 
@@ -130,6 +130,7 @@ export const leading = peerSetup.createStateConfig({
         LEARNER_REVALIDATE: { actions: { type: "hot", params: { handler: "leader.revalidate" } } },
         LEARNER_CAUGHT_UP: { actions: { type: "hot", params: { handler: "leader.caughtUp" } } },
         LOG_APPENDED: { actions: { type: "hot", params: { handler: "leader.appended" } } },
+        TREE_DIFFERS: treeDiffers,
         COUNTER_EXHAUSTED: {
           target: toSettling,
           description: "All 32-bit counters of this epoch are used up, so a new epoch is needed.",

@@ -9,7 +9,7 @@
 import { assign } from "xstate";
 import { inZab } from "../origin.ts";
 import { NO_ZXID, type Zxid } from "../vocabulary.ts";
-import { type PeerEvent, peerSetup, standing } from "./setup.ts";
+import { type PeerEvent, peerSetup, standing, treeDiffers } from "./setup.ts";
 
 const toSettling = "#peer.settling";
 
@@ -308,6 +308,7 @@ function broadcast(kind: "participant" | "observer") {
       PING: { actions: { type: "hot", params: { handler: "learner.ping" } } },
       SYNC: { actions: { type: "hot", params: { handler: "learner.sync" } } },
       REVALIDATE: { actions: { type: "hot", params: { handler: "learner.revalidate" } } },
+      TREE_DIFFERS: treeDiffers,
     },
   });
 }

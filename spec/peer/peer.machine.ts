@@ -14,6 +14,12 @@ import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import { forgetRole, initialContext, peerSetup, standing } from "./setup.ts";
 
+const takeRecovered = peerSetup.assign(({ event }) => {
+  if (event.type !== "RECOVERED") return {};
+  const { lastZxid, acceptedEpoch, currentEpoch, damaged = false } = event;
+  return { lastZxid, acceptedEpoch, currentEpoch, damaged, treeInDoubt: false };
+});
+
 const life = peerSetup.createStateConfig({
   initial: "recovering",
   on: {
@@ -26,29 +32,21 @@ const life = peerSetup.createStateConfig({
       entry: { type: "effect", params: { type: "storage.recover" } },
       on: {
         RECOVERED: [
-          {
-            guard: "standalone",
-            target: "standalone",
-            actions: assign({
-              lastZxid: ({ event }) => event.lastZxid,
-              acceptedEpoch: ({ event }) => event.acceptedEpoch,
-              currentEpoch: ({ event }) => event.currentEpoch,
-              treeInDoubt: false,
-            }),
-          },
-          {
-            target: "looking",
-            actions: assign({
-              lastZxid: ({ event }) => event.lastZxid,
-              acceptedEpoch: ({ event }) => event.acceptedEpoch,
-              currentEpoch: ({ event }) => event.currentEpoch,
-              treeInDoubt: false,
-            }),
-          },
+          { guard: "standalone", target: "standalone", actions: takeRecovered },
+          { target: "looking", actions: takeRecovered },
         ],
         // The connection of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
+      },
+    },
+    repairing: {
+      description: "The damaged files are set aside. The server then joins without a vote, and gets the leader's tree.",
+      entry: { type: "effect", params: { type: "storage.repair" } },
+      on: {
+        RECOVERED: { target: "looking", actions: takeRecovered },
+        // The election may be undone meanwhile.
+        LEADER_LOST: {},
       },
     },
     standalone: {
@@ -76,6 +74,7 @@ const life = peerSetup.createStateConfig({
       initial: "voting",
       on: {
         ELECTED: [
+          { guard: "damaged", target: "repairing", description: "A quorum of other servers has a leader." },
           { guard: "electedSelf", target: "leading", actions: assign({ leader: ({ event }) => event.leader }) },
           { guard: "observer", target: "observing", actions: assign({ leader: ({ event }) => event.leader }) },
           { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
@@ -107,7 +106,7 @@ const life = peerSetup.createStateConfig({
           {
             guard: "treeInDoubt",
             target: "recovering",
-            description: "Synchronization was interrupted, so the tree is loaded again from disk.",
+            description: "Synchronization was interrupted, or the tree is wrong, so the disk is read again.",
           },
           { target: "looking", actions: assign({ lastZxid: ({ event }) => event.lastZxid }) },
         ],
@@ -150,7 +149,7 @@ const life = peerSetup.createStateConfig({
  */
 const EPOCHS_EXHAUSTED =
   "a server of this ensemble has accepted the last possible epoch, so no new leader can be established. No data is lost. Stop " +
-  "all servers, put the number in the first line of each server's version-2/currentEpoch into its version-2/acceptedEpoch, and " +
+  "all servers, put the number in the first line of each server's version-2/currentEpoch into its version-2/acceptedEpoch, remove acceptedEpoch.copy, and " +
   "start them again.";
 
 export const peerMachine = peerSetup.createMachine({

@@ -31,6 +31,8 @@ export interface PeerContext extends PeerInput {
    * (M11, M12).
    */
   readonly treeInDoubt: boolean;
+  /** The files are damaged and have not been set aside yet. The server has no history (decision 14). */
+  readonly damaged: boolean;
   readonly connectAttempts: number;
   /**
    * Only for a leader: voters that have reported their acceptedEpoch, that have acknowledged the new epoch, and that
@@ -43,7 +45,15 @@ export interface PeerContext extends PeerInput {
 
 export type PeerEvent =
   // storage
-  | { readonly type: "RECOVERED"; readonly lastZxid: Zxid; readonly acceptedEpoch: Epoch; readonly currentEpoch: Epoch }
+  | {
+      readonly type: "RECOVERED";
+      readonly lastZxid: Zxid;
+      readonly acceptedEpoch: Epoch;
+      readonly currentEpoch: Epoch;
+      readonly damaged?: true;
+    }
+  /** A quorum of other servers has had another tree than this one after the txn `zxid`. */
+  | { readonly type: "TREE_DIFFERS"; readonly zxid: Zxid }
   | { readonly type: "STORAGE_FAILED"; readonly code: string; readonly message: string }
   | { readonly type: "ACCEPTED_EPOCH_WRITTEN"; readonly epoch: Epoch }
   | { readonly type: "CURRENT_EPOCH_WRITTEN"; readonly epoch: Epoch }
@@ -97,6 +107,10 @@ export type PeerEvent =
 
 export type PeerEffect =
   | { readonly type: "storage.recover" }
+  /** Close all clients. The next recovery takes the files for damaged. */
+  | { readonly type: "storage.distrust"; readonly zxid: Zxid }
+  /** Like `storage.recover`, and set the damaged files aside. */
+  | { readonly type: "storage.repair" }
   | { readonly type: "acceptedEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "currentEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "log.truncate"; readonly zxid: Zxid }
@@ -183,6 +197,7 @@ export const peerSetup = setup({
     // A leader that has not heard of the commit of a reconfig still needs the voters of the old configuration.
     observer: ({ context, event }) => context.kind === "observer" && !(event.type === "ELECTED" && event.countsOnSelf),
     treeInDoubt: ({ context }) => context.treeInDoubt,
+    damaged: ({ context }) => context.damaged,
     newerEpoch: ({ context, event }) => event.type === "LEADERINFO" && event.epoch > context.acceptedEpoch,
     /** This server was already in this epoch and lost the link; its promise must not count twice. */
     sameEpoch: ({ context, event }) => event.type === "LEADERINFO" && event.epoch === context.acceptedEpoch,
@@ -222,6 +237,7 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   leader: null,
   newEpoch: 0 as Epoch,
   treeInDoubt: false,
+  damaged: false,
   connectAttempts: 0,
   joined: [],
   epochAcked: [],
@@ -237,3 +253,16 @@ export const forgetRole = peerSetup.assign({
   epochAcked: [],
   synced: [],
 });
+
+export const treeDiffers = {
+  target: "#peer.settling",
+  description: "A quorum has another tree. This server gives up its own, and is repaired.",
+  actions: [
+    peerSetup.assign({ treeInDoubt: true }),
+    {
+      type: "effect",
+      params: ({ event }: { event: Extract<PeerEvent, { type: "TREE_DIFFERS" }> }) =>
+        ({ type: "storage.distrust", zxid: event.zxid }) as const,
+    },
+  ],
+} as const;

@@ -11,6 +11,8 @@ export interface StorageFailure {
   /** Name of errno, or an own code: CORRUPT_RECORD, LOG_GAP, NO_VALID_SNAPSHOT, … */
   readonly code: string;
   readonly message: string;
+  /** What the operator can do if the server cannot repair itself. */
+  readonly advice?: string;
   /** `log/log.100000001` or `snap/currentEpoch`; only the area if the problem is not in a single file. */
   readonly file: string;
   /** Byte offset in the file; 0 if there is no specific position. */
@@ -29,9 +31,28 @@ export interface RecoveryInput {
   readonly epochFiles: boolean;
   readonly autoCreate: boolean;
   readonly trustEmptySnapshot: boolean;
+  /** Whether the other servers can have a quorum without this one, and so can replace its files (decision 14). */
+  readonly mayRepair: boolean;
+  /** Why the history in the files must not be used; at first, what is known from before. */
+  readonly damage: StorageFailure | null;
+  /** Whether a leader has been found, so that damaged files are set aside now. */
+  readonly setsAside: boolean;
 }
 
-export interface RecoveryContext extends RecoveryInput {
+/** An epoch is null if its file is missing or does not hold a number. */
+export interface StoredEpochs {
+  /** NO_EPOCH: the history was lost, and no leader's history was acknowledged since. */
+  readonly currentEpoch: Epoch | null;
+  readonly acceptedEpoch: Epoch | null;
+  /** No other server knows what this one has promised, so acceptedEpoch is stored twice. */
+  readonly acceptedCopy: Epoch | null;
+  /** The content of currentEpoch.tmp, if a rename was interrupted. */
+  readonly unfinishedEpoch: Epoch | null;
+  /** What the note in currentEpoch says: that no other server has this history, or that a repair has begun. */
+  readonly origin: "ensemble" | "standalone" | "repair";
+}
+
+export interface RecoveryContext extends RecoveryInput, StoredEpochs {
   /** Names of the snapshots that were not tried yet, newest first. */
   readonly snapshots: readonly string[];
   /** Number of snapshots that could not be used. */
@@ -43,11 +64,6 @@ export interface RecoveryContext extends RecoveryInput {
   readonly initialize: boolean;
   readonly cuts: readonly Cut[];
   readonly lastZxid: Zxid;
-  /** NO_EPOCH: the history was lost, and no leader's history was acknowledged since. */
-  readonly currentEpoch: Epoch | null;
-  readonly acceptedEpoch: Epoch | null;
-  /** The content of currentEpoch.tmp, if a rename was interrupted. */
-  readonly unfinishedEpoch: Epoch | null;
   readonly failure: StorageFailure | null;
 }
 
@@ -66,15 +82,13 @@ export type RecoveryEvent =
   | { readonly type: "SNAPSHOT_LOADED" }
   | { readonly type: "LOGS_EMPTY" }
   | { readonly type: "LOGS_HOLD_TXNS"; readonly file: string }
-  | { readonly type: "REPLAYED"; readonly lastZxid: Zxid; readonly cuts: readonly Cut[] }
+  /** `committed`: a committed txn that the log is known to have had; NO_ZXID if there is none. */
+  | { readonly type: "REPLAYED"; readonly lastZxid: Zxid; readonly committed: Zxid; readonly cuts: readonly Cut[] }
+  | { readonly type: "FILES_SET_ASIDE" }
   | { readonly type: "CUT_MADE" }
   | { readonly type: "SNAPSHOT_CREATED" }
-  | {
-      readonly type: "EPOCHS_READ";
-      readonly currentEpoch: Epoch | null;
-      readonly acceptedEpoch: Epoch | null;
-      readonly unfinishedEpoch: Epoch | null;
-    }
+  /** `unreadable`: currentEpoch does not hold a number. */
+  | { readonly type: "EPOCHS_READ"; readonly epochs: StoredEpochs; readonly unreadable: StorageFailure | null }
   | { readonly type: "EPOCH_WRITTEN" }
   /** The data is inconsistent, and any repair could lose an acknowledged txn. */
   | { readonly type: "DATA_REFUSED"; readonly failure: StorageFailure }
@@ -93,8 +107,14 @@ export type RecoveryEffect =
   | { readonly type: "recovery.createSnapshot" }
   | { readonly type: "recovery.readEpochs" }
   | { readonly type: "recovery.writeEpoch"; readonly kind: "currentEpoch" | "acceptedEpoch"; readonly epoch: Epoch }
+  /** Write NO_EPOCH into currentEpoch, with the note that a repair has begun. */
+  | { readonly type: "recovery.revokeVote" }
+  /** Rename all snapshots and logs. */
+  | { readonly type: "recovery.setAside" }
   | {
       readonly type: "recovery.recovered";
+      /** If this is not null, the database is empty and the files are as they were. */
+      readonly damage: StorageFailure | null;
       readonly lastZxid: Zxid;
       readonly currentEpoch: Epoch;
       readonly acceptedEpoch: Epoch;
@@ -102,17 +122,25 @@ export type RecoveryEffect =
   | { readonly type: "recovery.failed"; readonly failure: StorageFailure };
 
 /** Epochs start at 0, also for a server that must not be elected. */
-export const logEpoch = ({ lastZxid }: RecoveryContext): Epoch => epochOf(lastZxid === NO_ZXID ? ZERO_ZXID : lastZxid);
+const logEpoch = ({ lastZxid }: RecoveryContext): Epoch => epochOf(lastZxid === NO_ZXID ? ZERO_ZXID : lastZxid);
 
 /**
  * Whether the disk came back empty and no leader's history was acknowledged since: the data may be the beginning of a
  * history that no quorum has. With `initialize` and `db.autocreate`, the operator declares that it can be used anyway.
  */
 const historyLost = (context: RecoveryContext): boolean =>
-  context.epochFiles &&
-  !context.initialize &&
-  !context.autoCreate &&
-  (context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH);
+  context.origin === "repair" ||
+  (context.epochFiles &&
+    !context.initialize &&
+    !context.autoCreate &&
+    (context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH));
+
+/** The latest epoch that this server may have promised; null if neither file tells. */
+const promised = ({ acceptedEpoch, acceptedCopy }: RecoveryContext): Epoch | null =>
+  acceptedEpoch === null ? acceptedCopy : (Math.max(acceptedEpoch, acceptedCopy ?? 0) as Epoch);
+
+/** The value that acceptedEpoch and its copy must have. */
+export const duePromise = (context: RecoveryContext): Epoch => promised(context) ?? logEpoch(context);
 
 /** The epoch in the file; null if there is no valid one. */
 const knownEpoch = ({ currentEpoch }: RecoveryContext): Epoch | null =>
@@ -125,7 +153,8 @@ const knownEpoch = ({ currentEpoch }: RecoveryContext): Epoch | null =>
  */
 function caughtUpEpoch(context: RecoveryContext): Epoch | null {
   const epoch = logEpoch(context);
-  const { unfinishedEpoch, acceptedEpoch } = context;
+  const { unfinishedEpoch } = context;
+  const acceptedEpoch = promised(context);
   if (unfinishedEpoch !== null && unfinishedEpoch >= epoch) return unfinishedEpoch;
   return acceptedEpoch !== null && acceptedEpoch >= epoch ? epoch : null;
 }
@@ -141,7 +170,7 @@ export function dueEpoch(context: RecoveryContext): Epoch {
   return caughtUpEpoch(context) ?? logEpoch(context);
 }
 
-export const because = (code: string, file: string, message: string): StorageFailure => ({
+const because = (code: string, file: string, message: string): StorageFailure => ({
   code,
   file,
   offset: 0,
@@ -157,9 +186,30 @@ export const wayOut = (kept: string): string =>
 
 export const noSnapshot = ({ truncateTo, skipped }: RecoveryContext): StorageFailure => {
   const upTo = truncateTo === null ? "" : ` up to ${formatZxid(truncateTo)}`;
-  const message = `No snapshot${upTo} can be loaded (${skipped} tried). ${wayOut("the newest snapshot that can be restored")}`;
-  return because("NO_VALID_SNAPSHOT", "snap", message);
+  const message = `No snapshot${upTo} can be loaded (${skipped} tried).`;
+  return {
+    ...because("NO_VALID_SNAPSHOT", "snap", message),
+    advice: wayOut("the newest snapshot that can be restored"),
+  };
 };
+
+export const logWithoutSnapshot = (file: string): StorageFailure =>
+  because(
+    "LOG_WITHOUT_SNAPSHOT",
+    file,
+    "The log holds txns, but there is no snapshot to apply them to. If there never was one, set snapshot.trust.empty=true.",
+  );
+
+export const logTooShort = ({ lastZxid, committed }: Extract<RecoveryEvent, { type: "REPLAYED" }>): StorageFailure => {
+  const message = `The log ends at ${formatZxid(lastZxid)}, but snap/lastCommitted says that it had the committed txn ${formatZxid(committed)}. If you have put older files here on purpose, remove that file.`;
+  return because("LOG_TOO_SHORT", "log", message);
+};
+
+export const UNFINISHED_REPAIR = because(
+  "UNFINISHED_REPAIR",
+  "snap/currentEpoch",
+  "A repair has begun here, and was interrupted before the server had its leader's history.",
+);
 
 export const epochBehind = (context: RecoveryContext): StorageFailure => {
   const last = formatZxid(context.lastZxid);
@@ -170,6 +220,11 @@ export const epochBehind = (context: RecoveryContext): StorageFailure => {
 export const acceptedBehind = (context: RecoveryContext): StorageFailure => {
   const message = `acceptedEpoch ${context.acceptedEpoch} is older than currentEpoch ${dueEpoch(context)}: a promise to a leader is lost.`;
   return because("ACCEPTED_EPOCH_BEHIND", "snap/acceptedEpoch", message);
+};
+
+export const currentAhead = (context: RecoveryContext): StorageFailure => {
+  const message = `currentEpoch ${context.currentEpoch} is later than the epoch ${promised(context)} in acceptedEpoch and its copy.`;
+  return because("BAD_EPOCH_FILE", "snap/currentEpoch", message);
 };
 
 export const recoverySetup = setup({
@@ -184,6 +239,24 @@ export const recoverySetup = setup({
     mustHaveSnapshot: ({ context }) => context.skipped > 0 || context.truncateTo !== null,
     hasLogs: ({ context }) => context.hasLogs,
     mayStartEmpty: ({ context }) => context.initialize || context.autoCreate,
+    mayRepair: ({ context }) => context.mayRepair,
+    unreadableFile: ({ context, event }) =>
+      context.mayRepair && event.type === "DISK_FAILED" && event.failure.code === "EIO",
+    logTooShort: ({ context, event }) =>
+      context.mayRepair && event.type === "REPLAYED" && event.lastZxid < event.committed,
+    damaged: ({ context }) => context.damage !== null,
+    unfinishedRepair: ({ context }) => context.damage === null && context.origin === "repair",
+    /** A server that does not know its promises could help a deposed leader to commit. */
+    beyondRepair: ({ context }) =>
+      context.damage !== null && (!context.mayRepair || context.origin === "standalone" || promised(context) === null),
+    setsAside: ({ context }) => context.damage !== null && context.setsAside,
+    /** Two files say that it was never accepted. */
+    currentImpossible: ({ context }) =>
+      context.mayRepair &&
+      context.acceptedEpoch !== null &&
+      context.acceptedCopy !== null &&
+      duePromise(context) >= logEpoch(context) &&
+      duePromise(context) < dueEpoch(context),
     trustsLogsAlone: ({ context }) => context.trustEmptySnapshot,
     hasCut: ({ context }) => context.cuts.length > 0,
     needsSnapshot: ({ context }) => !context.hasSnapshot && context.lastZxid !== NO_ZXID,
@@ -192,9 +265,9 @@ export const recoverySetup = setup({
       const known = knownEpoch(context);
       return known !== null && logEpoch(context) > known && caughtUpEpoch(context) === null;
     },
-    acceptedBehind: ({ context }) => (context.acceptedEpoch ?? logEpoch(context)) < dueEpoch(context),
+    acceptedBehind: ({ context }) => duePromise(context) < dueEpoch(context),
     currentDue: ({ context }) => context.currentEpoch !== dueEpoch(context),
-    acceptedMissing: ({ context }) => context.acceptedEpoch === null,
+    acceptedDue: ({ context }) => context.acceptedEpoch === null || context.acceptedEpoch !== context.acceptedCopy,
     leftUnfinished: ({ context }) => context.unfinishedEpoch !== null,
   },
 });

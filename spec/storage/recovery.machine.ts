@@ -7,23 +7,36 @@
  * - Nothing is changed before snapshot, logs and epoch files have been read completely. A failed recovery leaves the
  *   disk unchanged.
  * - Newer data is removed first: snapshots, then logs, then the end of the last log. After a crash at any point, a
- *   history without gaps
- *   remains, and the next recovery finds it.
+ *   history without gaps remains, and the next recovery finds it.
+ * - A damaged member of an ensemble starts without a history and without a vote, and keeps its promises. Its files are
+ *   set aside only when it has found a leader, and after the disk says that it has no vote (decision 14).
  *
  * Differences from Apache ZooKeeper (deviations.md, "recovery"): torn tails are cut off, gaps inside an epoch stop the
  * start, TRUNC removes newer snapshots too, and a log that is ahead of currentEpoch is explained by acceptedEpoch.
  */
 import { assign } from "xstate";
-import { NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
+import { NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
 import {
   acceptedBehind,
-  because,
+  currentAhead,
   dueEpoch,
+  duePromise,
   epochBehind,
-  logEpoch,
+  logTooShort,
+  logWithoutSnapshot,
   noSnapshot,
   recoverySetup,
+  UNFINISHED_REPAIR,
 } from "./recovery-setup.ts";
+
+const unreadableFile = {
+  description: "A sector that cannot be read is damage too.",
+  guard: "unreadableFile",
+  target: "doubting",
+  actions: recoverySetup.assign({ damage: ({ event }) => ("failure" in event ? event.failure : null) }),
+} as const;
+
+const startWithoutHistory = { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } } as const;
 
 export const recoveryMachine = recoverySetup.createMachine({
   id: "recovery",
@@ -38,7 +51,9 @@ export const recoveryMachine = recoverySetup.createMachine({
     lastZxid: NO_ZXID,
     currentEpoch: null,
     acceptedEpoch: null,
+    acceptedCopy: null,
     unfinishedEpoch: null,
+    origin: "ensemble",
     failure: null,
   }),
   initial: "settling",
@@ -73,11 +88,12 @@ export const recoveryMachine = recoverySetup.createMachine({
     choosing: {
       description: "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
       always: [
+        { guard: "damaged", target: "doubting" },
         { guard: "hasCandidate", target: "inspecting" },
         {
           guard: "mustHaveSnapshot",
-          target: "failed.noSnapshot",
-          actions: assign({ failure: ({ context }) => noSnapshot(context) }),
+          target: "doubting",
+          actions: assign({ damage: ({ context }) => noSnapshot(context) }),
         },
         { guard: "hasLogs", target: "probing" },
         { target: "fresh" },
@@ -90,6 +106,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         params: ({ context }) => ({ type: "recovery.inspectSnapshot", file: context.snapshots[0] ?? "" }),
       },
       on: {
+        DISK_FAILED: unreadableFile,
         SNAPSHOT_WHOLE: "loading",
         SNAPSHOT_UNUSABLE: {
           target: "choosing",
@@ -104,6 +121,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         params: ({ context }) => ({ type: "recovery.loadSnapshot", file: context.snapshots[0] ?? "" }),
       },
       on: {
+        DISK_FAILED: unreadableFile,
         SNAPSHOT_LOADED: { target: "replaying", actions: assign({ hasSnapshot: true }) },
         SNAPSHOT_UNUSABLE: {
           target: "choosing",
@@ -123,19 +141,9 @@ export const recoveryMachine = recoverySetup.createMachine({
             target: "replaying",
             actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
           },
-          {
-            target: "failed.noSnapshot",
-            actions: assign({
-              failure: ({ event }) =>
-                because(
-                  "LOG_WITHOUT_SNAPSHOT",
-                  event.file,
-                  "The log holds txns, but there is no snapshot to apply them to. If there never was one, set snapshot.trust.empty=true.",
-                ),
-            }),
-          },
+          { target: "doubting", actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }) },
         ],
-        DATA_REFUSED: { target: "failed.log", actions: assign({ failure: ({ event }) => event.failure }) },
+        DATA_REFUSED: { target: "doubting", actions: assign({ damage: ({ event }) => event.failure }) },
       },
     },
     fresh: {
@@ -159,7 +167,14 @@ export const recoveryMachine = recoverySetup.createMachine({
         "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
       entry: { type: "effect", params: { type: "recovery.replay" } },
       on: {
+        DISK_FAILED: unreadableFile,
         REPLAYED: [
+          {
+            description: "The end of the log has been erased, which can look like an incomplete write.",
+            guard: "logTooShort",
+            target: "doubting",
+            actions: assign({ damage: ({ event }) => logTooShort(event) }),
+          },
           {
             guard: "keepsEpochs",
             target: "epochs",
@@ -170,8 +185,15 @@ export const recoveryMachine = recoverySetup.createMachine({
             actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
           },
         ],
-        DATA_REFUSED: { target: "failed.log", actions: assign({ failure: ({ event }) => event.failure }) },
+        DATA_REFUSED: { target: "doubting", actions: assign({ damage: ({ event }) => event.failure }) },
       },
+    },
+    doubting: {
+      description: "No snapshot can be loaded, or the log is damaged. Only other servers can replace that.",
+      always: [
+        { guard: "mayRepair", target: "epochs" },
+        { target: "failed.history", actions: assign({ failure: ({ context }) => context.damage }) },
+      ],
     },
     epochs: {
       description:
@@ -184,13 +206,13 @@ export const recoveryMachine = recoverySetup.createMachine({
           on: {
             EPOCHS_READ: {
               target: "judging",
-              actions: assign(({ event }) => ({
-                currentEpoch: event.currentEpoch,
-                acceptedEpoch: event.acceptedEpoch,
-                unfinishedEpoch: event.unfinishedEpoch,
+              actions: assign(({ context, event }) => ({
+                ...event.epochs,
+                damage: context.damage ?? event.unreadable,
               })),
             },
             DATA_REFUSED: {
+              description: "Neither acceptedEpoch nor its copy holds a number.",
               target: "#recovery.failed.epochs",
               actions: assign({ failure: ({ event }) => event.failure }),
             },
@@ -200,6 +222,13 @@ export const recoveryMachine = recoverySetup.createMachine({
           description:
             "Checking that epoch of the last txn <= currentEpoch <= acceptedEpoch, unless a crash explains a difference.",
           always: [
+            { guard: "unfinishedRepair", target: "#recovery.damaged", actions: assign({ damage: UNFINISHED_REPAIR }) },
+            { guard: "damaged", target: "#recovery.damaged" },
+            {
+              guard: "currentImpossible",
+              target: "#recovery.damaged",
+              actions: assign({ damage: ({ context }) => currentAhead(context) }),
+            },
             {
               guard: "logUnexplained",
               target: "#recovery.failed.epochs",
@@ -212,6 +241,43 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
             { target: "#recovery.cutting" },
           ],
+        },
+      },
+    },
+    damaged: {
+      description: "The history is lost: the server may have acknowledged txns that it no longer has.",
+      initial: "deciding",
+      states: {
+        deciding: {
+          description: "A repair needs other servers that have the history, and the epoch that this one has promised.",
+          always: [
+            {
+              guard: "beyondRepair",
+              target: "#recovery.failed.history",
+              actions: assign({ failure: ({ context }) => context.damage }),
+            },
+            { guard: "setsAside", target: "revoking", actions: startWithoutHistory },
+            {
+              description: "The files stay as they are, for an operator, until a quorum of other servers has a leader.",
+              target: "#recovery.ready",
+              actions: [assign({ lastZxid: NO_ZXID, origin: "repair" }), startWithoutHistory],
+            },
+          ],
+        },
+        revoking: {
+          description: "Storing that this server has no vote. What remains of its files could look like a history.",
+          entry: { type: "effect", params: { type: "recovery.revokeVote" } },
+          on: {
+            EPOCH_WRITTEN: {
+              target: "settingAside",
+              actions: assign({ lastZxid: NO_ZXID, currentEpoch: NO_EPOCH, unfinishedEpoch: null, origin: "repair" }),
+            },
+          },
+        },
+        settingAside: {
+          description: "Renaming all snapshots and logs. Nothing is deleted.",
+          entry: { type: "effect", params: { type: "recovery.setAside" } },
+          on: { FILES_SET_ASIDE: { target: "#recovery.promising", actions: assign({ damage: null }) } },
         },
       },
     },
@@ -251,7 +317,7 @@ export const recoveryMachine = recoverySetup.createMachine({
           description: "Checking whether an epoch file must be written.",
           always: [
             { guard: "currentDue", target: "writingCurrent" },
-            { guard: "acceptedMissing", target: "writingAccepted" },
+            { guard: "acceptedDue", target: "writingAccepted" },
             { guard: "leftUnfinished", target: "tidying" },
             { target: "#recovery.ready" },
           ],
@@ -271,15 +337,22 @@ export const recoveryMachine = recoverySetup.createMachine({
           },
         },
         writingAccepted: {
-          description: "Needed for a formerly standalone directory.",
+          description: "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
           entry: {
             type: "effect",
-            params: ({ context }) => ({ type: "recovery.writeEpoch", kind: "acceptedEpoch", epoch: logEpoch(context) }),
+            params: ({ context }) => ({
+              type: "recovery.writeEpoch",
+              kind: "acceptedEpoch",
+              epoch: duePromise(context),
+            }),
           },
           on: {
             EPOCH_WRITTEN: {
               target: "checking",
-              actions: assign({ acceptedEpoch: ({ context }) => logEpoch(context) }),
+              actions: assign(({ context }) => ({
+                acceptedEpoch: duePromise(context),
+                acceptedCopy: duePromise(context),
+              })),
             },
           },
         },
@@ -294,7 +367,7 @@ export const recoveryMachine = recoverySetup.createMachine({
       },
     },
     ready: {
-      description: "Database, log and epochs agree with the disk.",
+      description: "Database, log and epochs agree with the disk. A damaged server has an empty database and no vote.",
       type: "final",
       entry: {
         type: "effect",
@@ -302,7 +375,8 @@ export const recoveryMachine = recoverySetup.createMachine({
           type: "recovery.recovered",
           lastZxid: context.lastZxid,
           currentEpoch: dueEpoch(context),
-          acceptedEpoch: context.acceptedEpoch ?? logEpoch(context),
+          acceptedEpoch: duePromise(context),
+          damage: context.damage,
         }),
       },
     },
@@ -317,8 +391,7 @@ export const recoveryMachine = recoverySetup.createMachine({
       states: {
         disk: { type: "final", description: "An operation failed: EIO, ENOSPC, EACCES." },
         layout: { type: "final", description: "Files are in the wrong directory." },
-        noSnapshot: { type: "final", description: "There is no snapshot with valid checksums." },
-        log: { type: "final", description: "The log has a damaged record, a gap, or an unreadable txn." },
+        history: { type: "final", description: "Files are damaged, and other servers cannot replace them." },
         epochs: { type: "final", description: "The epoch files contradict each other or the log." },
       },
     },

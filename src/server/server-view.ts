@@ -81,6 +81,7 @@ function viewOf(
     mode: () => servingMode(server),
     peerState: () => peerState(peer.state),
     diskIsFull: () => server.storage.diskIsFull,
+    damage: () => server.storage.damage,
     suspicion: () => {
       const { chart, isDiskStalled } = member.suspicion;
       const doubtsLeader = chart.matches("leader.doubting") || chart.matches("leader.deserting");

@@ -6,6 +6,7 @@
  * LOG_APPENDED or ACK → commit → tree, watches, reply.
  */
 
+import { isQuorum } from "../../spec/quorum.ts";
 import { assert } from "../common/assert.ts";
 import { ChartRunners } from "../common/charts/chart-runners.ts";
 import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
@@ -144,6 +145,7 @@ export class Server implements OperatedServer {
       // Snapshots divide their work by elapsed time, so they need a clock that runs during a step.
       environment: options.environment,
       config: storageConfig(config),
+      mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestMs(),
       stepped,
       tracer,
@@ -284,6 +286,8 @@ export class Server implements OperatedServer {
     this.#clock.at(atMs);
     this.member.tick();
     this.service.leases.tick();
+    const { peer } = this.member;
+    if (peer.matches("standalone") || peer.state.endsWith(".broadcast")) this.storage.scrub();
     this.#clock.step();
   }
 
@@ -412,6 +416,6 @@ function storageConfig(config: ServerConfig): StorageConfig {
     autoCreate: config.autoCreate,
     trustEmptySnapshot: config.trustEmptySnapshot,
     logsTxns: config.syncEnabled,
-    marksCommits: config.readOnlyModeEnabled && !config.standalone,
+    appliesOnlyCommitted: config.readOnlyModeEnabled && !config.standalone,
   };
 }

@@ -77,6 +77,14 @@ export class Link implements Route {
     return count;
   }
 
+  forget(): () => void {
+    const relays = [...this.#relays];
+    for (const relay of relays) relay.forget();
+    return () => {
+      for (const relay of relays) relay.reset();
+    };
+  }
+
   close(): Promise<void> {
     this.reset();
     return new Promise((resolve) => {
@@ -152,6 +160,12 @@ class Relay {
     this.#end();
     this.#options.near.resetAndDestroy();
     this.#far?.resetAndDestroy();
+  }
+
+  forget(): void {
+    if (this.#back === null) return;
+    this.#forth.close();
+    this.#back.close();
   }
 
   /** Connects to the target as soon as no fault prevents it. */

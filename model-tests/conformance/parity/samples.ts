@@ -21,6 +21,7 @@ import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
+import { scrubMachine } from "../../../spec/storage/scrub.machine.ts";
 import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import { type Epoch, makeZxid, type PeerState, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
 
@@ -68,7 +69,11 @@ const peer = samples(
     initLimitMs: fc.constant(20_000),
   }),
   {
-    RECOVERED: record({ lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch }),
+    RECOVERED: record(
+      { lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch, damaged: fc.constant(true as const) },
+      { requiredKeys: ["lastZxid", "acceptedEpoch", "currentEpoch"] },
+    ),
+    TREE_DIFFERS: record({ zxid }),
     MEMBERSHIP_CHANGED: record({ quorum, kind: pick("participant", "observer") }),
     STORAGE_FAILED: record({ code: fc.constant("EIO"), message: fc.constant("read failed") }),
     ACCEPTED_EPOCH_WRITTEN: record({ epoch }),
@@ -195,6 +200,9 @@ const recovery = samples(
     epochFiles: fc.boolean(),
     autoCreate: fc.boolean(),
     trustEmptySnapshot: fc.boolean(),
+    mayRepair: fc.boolean(),
+    damage: fc.oneof(fc.constant(null), fc.constant(null), failure),
+    setsAside: fc.boolean(),
   }),
   {
     LISTED: record({
@@ -205,6 +213,7 @@ const recovery = samples(
     LOGS_HOLD_TXNS: record({ file: fc.constant("log/log.1") }),
     REPLAYED: record({
       lastZxid: zxid,
+      committed: zxid,
       cuts: pick<readonly Cut[]>(
         [],
         [{ kind: "removeLog", file: "log.8" }],
@@ -214,7 +223,16 @@ const recovery = samples(
         ],
       ),
     }),
-    EPOCHS_READ: record({ currentEpoch: maybeEpoch, acceptedEpoch: maybeEpoch, unfinishedEpoch: maybeEpoch }),
+    EPOCHS_READ: record({
+      epochs: record({
+        currentEpoch: maybeEpoch,
+        acceptedEpoch: maybeEpoch,
+        acceptedCopy: maybeEpoch,
+        unfinishedEpoch: maybeEpoch,
+        origin: pick("ensemble", "ensemble", "ensemble", "standalone", "repair"),
+      }),
+      unreadable: fc.oneof(fc.constant(null), fc.constant(null), failure),
+    }),
     DATA_REFUSED: record({ failure }),
     DISK_FAILED: record({ failure }),
   },
@@ -246,6 +264,7 @@ const all = [
     LEADER_APPOINTED: record({ vote }),
     HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
   }),
+  samples(scrubMachine, none, { DAMAGE_FOUND: record({ damage: failure }) }),
   samples(sessionMachine, none, {}),
 ];
 

@@ -65,7 +65,7 @@ export class ZabActions implements ElectionSteps {
     this.#words = this.#next;
     this.#events = {
       sync: world.serverEvent({ type: "LOG_SYNCED" }),
-      wipe: world.serverEvent({ type: "WIPE" }),
+      wipe: world.serverEvent({ type: bounds.repairs ? "DAMAGE" : "WIPE" }),
       lose: world.serverEvent({ type: "APPEND_LOST" }),
       epoch: world.serverEvent({ type: "EPOCH_WRITTEN" }),
       truncate: world.serverEvent({ type: "TRUNCATED" }),

@@ -18,6 +18,8 @@ export interface ZabBounds {
   readonly breaks: number;
   /** Number of servers that return with an empty disk. */
   readonly wipes: number;
+  /** Whether these servers return with a damaged log instead, and repair themselves. */
+  readonly repairs?: true;
   readonly epochs: number;
   /** Number of txns of epoch 1 that all servers have at the start. */
   readonly history: number;

@@ -3,10 +3,18 @@
  * separate step, crashes lose unsynced data, and links can break.
  */
 
-import { ZAB_GOALS, ZAB_LIVENESS } from "../../../spec/invariants/zab.invariants.ts";
+import {
+  REPAIR_GOAL,
+  REPAIR_INVARIANT,
+  REPAIR_STEP_INVARIANT,
+  ZAB_GOALS,
+  ZAB_LIVENESS,
+} from "../../../spec/invariants/zab.invariants.ts";
 import type { Check } from "../../checker/check.ts";
 import type { ZabProperties } from "./abstract.ts";
 import type { ZabBounds } from "./layout.ts";
+import { PRODUCTION, type ZabParts } from "./server/member.ts";
+import { ModelDisk } from "./server/model-disk.ts";
 import { MC10, syncTable, tableBoundsText } from "./sync-table.ts";
 import { ALL_PROPERTIES, boundsText, zabModel } from "./zab-model.ts";
 
@@ -55,6 +63,24 @@ function check(name: string, length: Check["length"], bounds: ZabBounds, beyond:
   return { name, bounds: boundsText(bounds), length, symmetry: true, load };
 }
 
+/** With db.autocreate, the default, only the repair's own rules keep an emptied directory from counting as a history. */
+export class AutoCreatingDisk extends ModelDisk {
+  static override readonly autoCreate = true;
+}
+
+export const DAMAGE: ZabBounds = { ...ONE_CRASH, serving: 2, crashes: 0, breaks: 1, wipes: 1, repairs: true };
+
+export const REPAIR_PROPERTIES: ZabProperties = {
+  always: [...ALL_PROPERTIES.always.filter(({ id }) => id !== "I4"), REPAIR_INVARIANT],
+  neverStep: [REPAIR_STEP_INVARIANT],
+  sometimes: [REPAIR_GOAL],
+};
+
+function repairCheck(name: string, length: Check["length"], bounds: ZabBounds, properties = REPAIR_PROPERTIES): Check {
+  const parts: ZabParts = { ...PRODUCTION, Disk: AutoCreatingDisk };
+  return { ...check(name, length, bounds), load: async () => zabModel({ bounds, parts, properties }) };
+}
+
 export const ZAB_CHECKS: readonly Check[] = [
   check("mc1/crash", "quick", MC1_CRASH),
   check("mc1/break", "quick", MC1_BREAK),
@@ -74,6 +100,13 @@ export const ZAB_CHECKS: readonly Check[] = [
     ...check("mc1/live break", "quick", LIVE_BREAK),
     load: async () => zabModel({ bounds: LIVE_BREAK, properties: LIVENESS }),
   },
+  repairCheck("repair/break", "quick", DAMAGE),
+  repairCheck("repair/crash", "quick", { ...DAMAGE, crashes: 1, breaks: 0, epochs: 3 }),
+  repairCheck("repair/anybody", "quick", { ...DAMAGE, oracle: "any" }),
+  repairCheck("repair/two damages", "quick", { ...DAMAGE, breaks: 0, wipes: 2 }),
+  repairCheck("repair/live", "quick", { ...DAMAGE, breaks: 0, epochs: 3 }, LIVENESS),
+  repairCheck("repair/crash and break", "long", { ...DAMAGE, crashes: 1, txns: 2 }),
+  repairCheck("repair/five servers", "long", { ...DAMAGE, servers: 5, serving: 3, breaks: 0 }),
   { name: "mc10", bounds: tableBoundsText(MC10), length: "quick", load: async () => syncTable() },
   check("mc3", "long", MC3, [TWO_EPOCHS_COMMIT]),
 ];

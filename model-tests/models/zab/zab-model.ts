@@ -64,7 +64,7 @@ export function zabModel({
 export function boundsText(bounds: ZabBounds): string {
   const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } = bounds;
   const extra = [
-    ...(wipes === 0 ? [] : [`${wipes} empty disks`]),
+    ...(wipes === 0 ? [] : [`${wipes} ${bounds.repairs ? "damaged logs" : "empty disks"}`]),
     ...(history === 0 ? [] : [`${history} txns before`]),
     ...(serving === 0 ? [] : [`${serving} serve`]),
     ...(committedLog === 500 ? [] : [`commitLog ${committedLog}`]),

@@ -348,7 +348,7 @@ export class DataDirectory {
         report,
         // A torn end of the log is left unchanged, since this directory may belong to a server.
         done: () => resolve(),
-        refused: (failure) => reject(new Refusal(failure.message)),
+        refused: ({ message, advice = "" }) => reject(new Refusal(`${message} ${advice}`.trim())),
         failed: (failure) => reject(new DiskRefusal(failure)),
       }).start();
     });

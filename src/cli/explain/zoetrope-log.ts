@@ -43,6 +43,10 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   else if (message.includes("code=DISK_FULL")) record.note("full disk", atMs);
   else if (message.includes("code=DISK_STALLED")) record.note("hanging disk", atMs);
   else if (message.includes("code=HISTORY_ELSEWHERE")) record.note("history elsewhere", atMs);
+  else if (message.includes("code=DAMAGED"))
+    record.note(value("cause") === "TREE_DIFFERS" ? "tree differs" : "damaged", atMs);
+  else if (message.includes("code=SET_ASIDE")) record.note("set aside", atMs);
+  else if (message.includes("code=SCRUB_FOUND_DAMAGE")) record.note("scrubbed", atMs);
   else if (message.startsWith("heartbeats have decided "))
     record.note("appointed", atMs, { value: Number(value("leader")) });
   else if (message.startsWith("the leader is suspected ")) record.suspects(atMs, FAILINGS[value("reason")]);

@@ -22,6 +22,8 @@ export type Cause =
   | "disk full"
   /** Its writes did not end, and the others have replaced it. */
   | "disk stalled"
+  /** A quorum had another digest. */
+  | "tree differs"
   /** The last transaction number of the epoch was used. */
   | "counter exhausted"
   /** An operator has made another server the leader. */

@@ -15,6 +15,10 @@ export interface Note {
     | "hanging disk"
     | "appointed"
     | "history elsewhere"
+    | "damaged"
+    | "tree differs"
+    | "set aside"
+    | "scrubbed"
     | "sessions expired"
     | "connections refused"
     | "without leader";
@@ -118,6 +122,14 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
       return `Votes did not decide the election of ${name}, so it took server ${value} for its leader by heartbeats.`;
     case "history elsewhere":
       return `Nobody can lead: only ${name} reaches a quorum, and others have a later history.`;
+    case "damaged":
+      return `The files of ${name} are damaged, so it has no vote until a quorum of intact servers has repaired it.`;
+    case "tree differs":
+      return `The tree of ${name} differs from that of a quorum, so it has stopped serving and waits for its repair.`;
+    case "set aside":
+      return `${capital(name)} has set its files aside, and gets its leader's history.`;
+    case "scrubbed":
+      return `${capital(name)} has found a damaged file while it was running, and replaces it from memory.`;
     case "sessions expired":
       return `${capital(name)} expired ${count} sessions${within}.`;
     case "connections refused":

@@ -16,6 +16,7 @@ export const DID: Readonly<Record<Cause, readonly [one: string, several: string]
     "could not write because its disk hung or was full",
     "could not write because their disks hung or were full",
   ],
+  "tree differs": ["had another tree than a quorum", "had other trees than a quorum"],
   "counter exhausted": ["had used up its epoch's transaction numbers", "had used up their epoch's transaction numbers"],
   transferred: ["transferred the leadership, as ordered", "transferred the leadership, as ordered"],
   removed: ["was removed from the voters", "were removed from the voters"],

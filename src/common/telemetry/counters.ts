@@ -77,6 +77,10 @@ export class ServerCounters {
   leaderSuspicions = 0;
   leaderDesertions = 0;
   leaderAppointments = 0;
+  /** Damaged histories that were set aside, completed rounds of the scrubber, and damage that it found (decision 14). */
+  repairs = 0;
+  scrubRounds = 0;
+  scrubFindings = 0;
   diffsSent = 0;
   snapsSent = 0;
   /** Steps of the chart interpreter. Requests need none, so this hardly changes under load. */

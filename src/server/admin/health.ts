@@ -21,10 +21,12 @@ export function healthOf(view: ServerView): Health {
   const unreachable = view.unreachable().map(({ id, host, electionPort }) => `${id} (${host}:${electionPort})`);
   // With a full disk, reads continue.
   const hangs = view.suspicion().isDiskStalled && !view.diskIsFull();
+  const damage = view.damage();
   const why = [
     description === "" ? where : `${where}. ${description}`,
     ...(unreachable.length === 0 ? [] : [`Not connected to: server ${unreachable.join(", ")}.`]),
     ...(view.diskIsFull() ? ["Its disk is full: writes wait until there is room."] : []),
+    ...(damage === null ? [] : [`It has no vote until a quorum of intact servers has repaired it: ${damage}`]),
     ...(hangs ? ["Its disk hangs."] : []),
   ].join(" ");
   return { live: { ok: !done, why }, ready: { ok: view.mode() !== null && !hangs, why } };

@@ -196,6 +196,10 @@ export function* exportedMetrics(view: ServerView): Generator<Metric> {
   yield gauge("zoetrope_leader_suspected", Number(doubtsLeader));
   yield gauge("zoetrope_election_constrained", Number(isConstrained));
   yield gauge("zoetrope_unreachable_voters", view.unreachable().length);
+  yield gauge("zoetrope_damaged", Number(view.damage() !== null));
+  yield counter("zoetrope_repairs", view.counters.repairs);
+  yield counter("zoetrope_scrub_rounds", view.counters.scrubRounds);
+  yield counter("zoetrope_scrub_findings", view.counters.scrubFindings);
   yield counter("zoetrope_leader_suspicions", view.counters.leaderSuspicions);
   yield counter("zoetrope_leader_desertions", view.counters.leaderDesertions);
   yield counter("zoetrope_leader_appointments", view.counters.leaderAppointments);

@@ -32,6 +32,8 @@ export interface ServerView {
   readonly authentication: Pick<Authentication, "prove" | "admits" | "enforcedSchemes">;
   /** Whether the disk is full and writes are waiting. */
   diskIsFull(): boolean;
+  /** What is wrong with this server's history, until it has been repaired (decision 14); otherwise null. */
+  damage(): string | null;
   /** What the suspicion chart says (decision 13). A full disk stalls too. */
   suspicion(): { readonly isDiskStalled: boolean; readonly doubtsLeader: boolean; readonly isConstrained: boolean };
   /** The charts of the server itself, with their present states. */

@@ -1,12 +1,12 @@
 /**
- * The part of the log that is known to be committed, for a server that restarts without a quorum
- * (readonlymode.enabled). Later txns in the log may be truncated by a new leader, so no client may read them. If the
- * mark is old, lost or damaged, the server only shows less.
+ * The last txn that is known to be committed and durable in this server's log. No leader truncates it, so a log that
+ * ends earlier is damaged, even if its end looks like an incomplete write (decision 14). A server that restarts without
+ * a quorum shows no later txns to read-only clients. If the mark is old, lost or damaged, less is known.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskClient } from "./disk-client.ts";
 
-const FILE = "lastCommitted";
+export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 
 export class CommitMark {
@@ -26,15 +26,20 @@ export class CommitMark {
     const text = zxid.toString(16).padStart(16, "0");
     // Written twice, so that an incomplete write can be detected.
     const bytes = [Buffer.from(`${text} ${text}\n`)];
-    this.#disk.write("snap", FILE, 0, bytes, { sync: false }, () => {
+    this.#disk.write("snap", COMMIT_MARK_FILE, 0, bytes, { sync: false }, () => {
       this.#busy = false;
     });
   }
 
+  /** The file is set aside with the history that it describes. */
+  forget(): void {
+    this.#written = NO_ZXID;
+  }
+
   /** `listed`: the file names in the directory. The result is NO_ZXID if unknown. */
   read(listed: ReadonlySet<string>, done: (zxid: Zxid) => void): void {
-    if (!listed.has(FILE)) return done(this.#written);
-    this.#disk.read("snap", FILE, 0, BYTES, (failure, bytes) => {
+    if (!listed.has(COMMIT_MARK_FILE)) return done(this.#written);
+    this.#disk.read("snap", COMMIT_MARK_FILE, 0, BYTES, (failure, bytes) => {
       const [, first, second] = /^([0-9a-f]{16}) ([0-9a-f]{16})\n$/.exec(bytes.toString("latin1")) ?? [];
       const found = failure === null && first !== undefined && first === second ? Number.parseInt(first, 16) : NO_ZXID;
       done(Math.max(found, this.#written) as Zxid);

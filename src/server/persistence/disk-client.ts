@@ -4,7 +4,7 @@ import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { StoredFile } from "./file-names.ts";
 import type { StorageFailure } from "./storage-facts.ts";
 
-type Done = (failure: StorageFailure | null) => void;
+export type Done = (failure: StorageFailure | null) => void;
 
 /** Interval in ms at which writes to a full disk are retried. */
 const RETRY_MS = 1000;

@@ -4,14 +4,17 @@
  * which Apache ZooKeeper does not read and removes with its next write: the configurations that decided the epoch
  * (src/server/replication/membership/joint-configuration.ts).
  *
+ * acceptedEpoch has a copy, which is written at the same time: no other server could tell what this one has promised.
+ *
  * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is
  * overwritten in place with one sync. This matters because an election waits for four of these writes.
  */
 import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
-import type { DiskClient } from "./disk-client.ts";
+import type { DiskClient, Done } from "./disk-client.ts";
 import type { EpochKind, StorageFailure } from "./storage-facts.ts";
 
 const MAX_FILE_BYTES = 16_384;
+export const ACCEPTED_COPY = "acceptedEpoch.copy";
 
 /** `epoch` is null if the file does not exist. Content that is not a number is reported as a failure. */
 export type EpochRead = (failure: StorageFailure | null, epoch: Epoch | null, note: string | null) => void;
@@ -40,7 +43,7 @@ interface EpochWrite {
 
 /** File names are hexadecimal, epoch files decimal. */
 const WAY_OUT =
-  "The data is whole: stop all servers, put the epoch of the newest log file (the digits of its name before the last eight, as a decimal number: log.1500000001 is of epoch 21) into currentEpoch and acceptedEpoch of each, and start them again.";
+  "The data is whole: stop all servers, put the epoch of the newest log file (the digits of its name before the last eight, as a decimal number: log.1500000001 is of epoch 21) into currentEpoch and acceptedEpoch of each, remove acceptedEpoch.copy, and start them again.";
 
 export class EpochFiles {
   readonly #disk: DiskClient;
@@ -51,8 +54,8 @@ export class EpochFiles {
   underWay = 0;
   /** Number of writes that have ended. */
   written = 0;
-  /** Kinds whose temporary file is known not to exist. */
-  readonly #clean = new Set<EpochKind>();
+  /** Files whose temporary file is known not to exist. */
+  readonly #clean = new Set<string>();
   /** Content of the files, by name, as read or written here. */
   readonly #contents = new Map<string, Buffer>();
 
@@ -87,12 +90,11 @@ export class EpochFiles {
       const epoch = parseEpoch(bytes);
       if (epoch !== null) return done(null, epoch, parseNote(bytes));
       const named = Number.parseInt(bytes.toString("latin1"), 10);
-      if (named > MAX_EPOCH) {
-        const beyond = `snap/${file} names epoch ${named}, which no ensemble can have reached. ${WAY_OUT}`;
-        return done({ code: "BAD_EPOCH_FILE", message: beyond, file: `snap/${file}`, offset: 0 }, null, null);
-      }
-      const message = `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}. Which epoch this server promised is unknown. ${WAY_OUT}`;
-      done({ code: "BAD_EPOCH_FILE", message, file: `snap/${file}`, offset: 0 }, null, null);
+      const message =
+        named > MAX_EPOCH
+          ? `snap/${file} names epoch ${named}, which no ensemble can have reached.`
+          : `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}.`;
+      done({ code: "BAD_EPOCH_FILE", message, advice: WAY_OUT, file: `snap/${file}`, offset: 0 }, null, null);
     });
   }
 
@@ -100,7 +102,7 @@ export class EpochFiles {
    * Like `read`, but the content is synced before it is returned, because this server's promises to others depend on
    * it.
    */
-  readDurable(file: EpochKind, listed: boolean, done: EpochRead): void {
+  readDurable(file: string, listed: boolean, done: EpochRead): void {
     this.read(file, listed, (failure, epoch, note) => {
       if (failure !== null || !this.#contents.has(file)) return done(failure, epoch, note);
       // A process that was killed while overwriting a digit may have left the new digit only in the page cache. This
@@ -109,45 +111,67 @@ export class EpochFiles {
     });
   }
 
+  /** As it was last read or written; undefined if the file did not exist. */
+  contentOf(file: string): Buffer | undefined {
+    return this.#contents.get(file);
+  }
+
+  /**
+   * Reads the files again, and writes those anew that have changed without this server's doing. `listed`: the names in
+   * the directory. `restored` is called for each when it is durable.
+   */
+  verify(listed: ReadonlySet<string>, restored: (file: string) => void): void {
+    const { written } = this;
+    for (const file of ["currentEpoch", ...filesOf("acceptedEpoch")]) {
+      const due = this.#contents.get(file);
+      const epoch = due === undefined ? null : parseEpoch(due);
+      if (due === undefined || epoch === null) continue;
+      this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (_failure, bytes) => {
+        if (this.underWay > 0 || this.written !== written || (listed.has(file) && bytes.equals(due))) return;
+        this.#contents.delete(file);
+        this.write(file === "currentEpoch" ? file : "acceptedEpoch", epoch, parseNote(due), () => restored(file));
+      });
+    }
+  }
+
   #next(): void {
     const next = this.#queue[0];
     if (next === undefined) {
       for (const callback of this.#whenQuiet.splice(0)) callback();
       return;
     }
-    const { kind, epoch, note } = next;
+    const { kind, epoch, note, failed } = next;
     const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
-    const at = onlyDifference(this.#contents.get(kind), bytes);
-    if (at !== null) return this.#overwrite(next, bytes, at);
-    if (this.#clean.has(kind)) return this.#replace(next, bytes);
-    // An interrupted write may have left a longer number, whose last digits would remain.
-    this.#disk.remove("snap", temporary(kind), (failure) => {
-      if (failure !== null) return next.failed(failure);
-      this.#clean.add(kind);
-      this.#replace(next, bytes);
-    });
-  }
-
-  #overwrite({ kind, failed }: EpochWrite, bytes: Buffer, at: number): void {
-    const digit = [bytes.subarray(at, at + 1)];
-    this.#disk.write("snap", kind, at, digit, { sync: true, patient: true }, (failure) => {
-      if (failure !== null) return failed(failure);
-      this.#written(kind, bytes);
-    });
-  }
-
-  #replace({ kind, failed }: EpochWrite, bytes: Buffer): void {
-    this.#disk.write("snap", temporary(kind), 0, [bytes], { sync: true, patient: true }, (failure) => {
-      if (failure !== null) return failed(failure);
-      this.#disk.rename("snap", temporary(kind), kind, (renameFailure) => {
-        if (renameFailure !== null) return failed(renameFailure);
-        this.#written(kind, bytes);
+    const files = filesOf(kind);
+    let left = files.length;
+    for (const file of files)
+      this.#store(file, bytes, (failure) => {
+        if (failure !== null) return failed(failure);
+        this.#contents.set(file, bytes);
+        if (--left === 0) this.#written();
       });
+  }
+
+  #store(file: string, bytes: Buffer, done: Done): void {
+    const at = onlyDifference(this.#contents.get(file), bytes);
+    if (at !== null) return this.#disk.write("snap", file, at, [bytes.subarray(at, at + 1)], DURABLY, done);
+    if (this.#clean.has(file)) return this.#replace(file, bytes, done);
+    // An interrupted write may have left a longer number, whose last digits would remain.
+    this.#disk.remove("snap", temporary(file), (failure) => {
+      if (failure !== null) return done(failure);
+      this.#clean.add(file);
+      this.#replace(file, bytes, done);
     });
   }
 
-  #written(kind: EpochKind, bytes: Buffer): void {
-    this.#contents.set(kind, bytes);
+  #replace(file: string, bytes: Buffer, done: Done): void {
+    this.#disk.write("snap", temporary(file), 0, [bytes], DURABLY, (failure) => {
+      if (failure !== null) done(failure);
+      else this.#disk.rename("snap", temporary(file), file, done);
+    });
+  }
+
+  #written(): void {
     // The write stays in the queue until `done` returns, so that a write requested by `done` does not start twice.
     this.underWay--;
     this.written++;
@@ -155,6 +179,12 @@ export class EpochFiles {
     this.#queue.shift();
     this.#next();
   }
+}
+
+const DURABLY = { sync: true, patient: true } as const;
+
+export function filesOf(kind: EpochKind): readonly string[] {
+  return kind === "acceptedEpoch" ? [kind, ACCEPTED_COPY] : [kind];
 }
 
 /** Position of the only byte in which the two differ; null if several bytes or the lengths differ. */
@@ -165,6 +195,6 @@ function onlyDifference(before: Buffer | undefined, after: Buffer): number | nul
   return before.subarray(at + 1).equals(after.subarray(at + 1)) ? at : null;
 }
 
-function temporary(kind: EpochKind): string {
-  return `${kind}.tmp`;
+function temporary(file: string): string {
+  return `${file}.tmp`;
 }

@@ -1,24 +1,26 @@
 /** Runs the recovery chart: performs its effects on the disk and the database, and reports the results to it. */
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import type { Cut, RecoveryEffect, RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
+import type { Cut, RecoveryEffect, RecoveryEvent, RecoveryInput } from "../../../spec/storage/recovery-setup.ts";
 import { type Epoch, epochOf, formatZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
-import type { CommitMark } from "./commit-mark.ts";
+import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
-import type { EpochFiles } from "./epoch-files.ts";
+import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { isTemporary, type LogFile, logsOf, type SnapshotFile, type StoredFile, snapshotsOf } from "./file-names.ts";
 import { LogReplay } from "./log/log-replay.ts";
 import { LogWalk } from "./log/log-walk.ts";
+import { asidePrefix, type PlacedFile, placed, setAside } from "./set-aside.ts";
 import type { SnapshotDigest } from "./snapshot/snapshot-format.ts";
 import { inspectSnapshot, loadSnapshot, type SnapshotVerdict } from "./snapshot/snapshot-reader.ts";
 import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
 import {
   type EpochKind,
   type KnownCommits,
+  REPAIR_NOTE,
   type ReplayedTxn,
   STANDALONE_NOTE,
   type StorageConfig,
@@ -32,11 +34,14 @@ const INITIALIZE = "initialize";
 const NOT_WRITABLE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS"]);
 const UNFINISHED_EPOCH = "currentEpoch.tmp";
 
+/** What this run is for. */
+export type RecoveryTask = Pick<RecoveryInput, "truncateTo" | "mayRepair" | "damage" | "setsAside">;
+
 export interface RecoveryOptions {
   readonly disk: DiskClient;
   readonly database: Database;
   readonly epochs: EpochFiles;
-  readonly mark: CommitMark | null;
+  readonly mark: CommitMark;
   readonly config: StorageConfig;
   readonly environment: Environment;
   readonly replayed: ReplayedTxn;
@@ -67,14 +72,20 @@ export class Recovery {
   #note: string | null = null;
   #replayedCount = 0;
   #commits: KnownCommits | null = null;
+  #committed = NO_ZXID;
+  #history: readonly PlacedFile[] = [];
+  /** Epoch files whose content is kept under another name before they are written. */
+  readonly #keptEpochs = new Set<string>();
+  readonly #asidePrefix: string;
 
-  constructor(options: RecoveryOptions, truncateTo: Zxid | null) {
+  constructor(options: RecoveryOptions, task: RecoveryTask) {
     const { epochFiles, autoCreate, trustEmptySnapshot } = options.config;
     this.#options = options;
-    this.#truncateTo = truncateTo;
+    this.#truncateTo = task.truncateTo;
+    this.#asidePrefix = asidePrefix(options.environment.wallMs());
     this.#chart = new ChartRunner<typeof recoveryMachine, RecoveryEffect>(recoveryMachine, {
       name: "recovery",
-      input: { truncateTo, epochFiles, autoCreate, trustEmptySnapshot },
+      input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
       perform: (effect) => this.#perform(effect),
       timer: () => assert(false, "The recovery chart sets no timers."),
       unexpected: (state, event) => assert(false, `Recovery does not expect ${event} in ${state}.`),
@@ -114,8 +125,7 @@ export class Recovery {
         this.#options.database.lastProcessedZxid = effect.zxid;
         return;
       case "recovery.replay":
-        if (this.#options.mark === null || this.#truncateTo !== null) return this.#replay(null);
-        return this.#options.mark.read(this.#snapFiles, (upTo) => this.#replay(upTo));
+        return this.#replay();
       case "recovery.cut":
         return this.#cut(effect.cut);
       case "recovery.createSnapshot":
@@ -124,6 +134,13 @@ export class Recovery {
         return this.#readEpochs();
       case "recovery.writeEpoch":
         return this.#writeEpoch(effect.kind, effect.epoch);
+      case "recovery.revokeVote":
+        // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
+        this.#note = this.#options.config.logsTxns ? REPAIR_NOTE : null;
+        this.#keptEpochs.add("currentEpoch");
+        return this.#writeEpoch("currentEpoch", NO_EPOCH);
+      case "recovery.setAside":
+        return this.#setAside();
       case "recovery.recovered":
         return this.#recovered(effect);
       case "recovery.failed":
@@ -168,7 +185,15 @@ export class Recovery {
       ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE } as const] : []),
     ];
     const names = this.#snapshots.map((file) => file.name);
-    this.#send({ type: "LISTED", snapshots: names, hasLogs: this.#logs.length > 0, initialize });
+    const marks = snapFiles.filter(({ name }) => name === COMMIT_MARK_FILE);
+    this.#history = [...placed("log", this.#logs), ...placed("snap", [...snapshots, ...marks])];
+    const listed = (): void =>
+      this.#send({ type: "LISTED", snapshots: names, hasLogs: this.#logs.length > 0, initialize });
+    if (!this.#options.config.epochFiles) return listed();
+    this.#options.mark.read(this.#snapFiles, (committed) => {
+      this.#committed = committed;
+      listed();
+    });
   }
 
   #snapshot(name: string): SnapshotFile {
@@ -221,9 +246,9 @@ export class Recovery {
     }).start();
   }
 
-  /** `committed`: the last zxid that is known to be committed; null if this does not matter. */
-  #replay(committed: Zxid | null): void {
+  #replay(): void {
     const { disk, database, replayed, report, config } = this.#options;
+    const committed = config.appliesOnlyCommitted && this.#truncateTo === null ? this.#committed : null;
     new LogReplay({
       disk,
       database,
@@ -252,7 +277,21 @@ export class Recovery {
     if (lastZxid !== NO_ZXID) report({ level: "info", message: "Snapshot and log are loaded.", data });
     const isWhole = database.lastProcessedZxid === lastZxid || this.#commits?.beyond.at(-1)?.zxid === lastZxid;
     assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
-    this.#send({ type: "REPLAYED", lastZxid, cuts: [...this.#leftovers, ...cuts] });
+    // Without fsync, a power failure shortens the logs of all servers.
+    const committed = this.#options.config.forceSync && this.#truncateTo === null ? this.#committed : NO_ZXID;
+    this.#send({ type: "REPLAYED", lastZxid, committed, cuts: [...this.#leftovers, ...cuts] });
+  }
+
+  #setAside(): void {
+    const { disk, mark, report } = this.#options;
+    mark.forget();
+    setAside(disk, this.#history, this.#asidePrefix, (failure) => {
+      if (failure !== null) return this.#diskFailed(failure);
+      const message = "The damaged history is set aside. This server gets its leader's, and then votes again.";
+      const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
+      report({ level: "warn", message, data });
+      this.#send({ type: "FILES_SET_ASIDE" });
+    });
   }
 
   #cut(cut: Cut): void {
@@ -296,8 +335,15 @@ export class Recovery {
   }
 
   #writeEpoch(kind: EpochKind, epoch: Epoch): void {
+    const { disk, epochs } = this.#options;
+    const kept = filesOf(kind).find((file) => this.#keptEpochs.delete(file));
+    const content = kept === undefined ? undefined : epochs.contentOf(kept);
+    if (content !== undefined)
+      return disk.write("snap", this.#asidePrefix + kept, 0, [content], { sync: true, patient: true }, (failure) =>
+        failure === null ? this.#writeEpoch(kind, epoch) : this.#diskFailed(failure),
+      );
     const note = kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null;
-    this.#options.epochs.write(kind, epoch, note, () => this.#send({ type: "EPOCH_WRITTEN" }), this.#diskFailed);
+    epochs.write(kind, epoch, note, () => this.#send({ type: "EPOCH_WRITTEN" }), this.#diskFailed);
   }
 
   /** A history without epochs belongs to a standalone server, so no other server has acknowledged it. */
@@ -312,32 +358,61 @@ export class Recovery {
   /** A standalone server ignores the epochs from an earlier ensemble, but not the note beside them. */
   #recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): void {
     const { epochs, config, recovered } = this.#options;
-    if (config.epochFiles) return recovered(end, this.#note, this.#commits);
+    if (end.damage !== null) this.#tellDamage(end.damage);
+    if (config.epochFiles) return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
     epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch"), (_failure, _epoch, note) =>
       recovered(end, note, null),
     );
   }
 
+  #tellDamage({ code, message, file, offset }: StorageFailure): void {
+    const had = this.#committed === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(this.#committed)}.`;
+    const plan =
+      "This server has no vote and serves nobody until it has been repaired. That needs a quorum of other servers that are intact; until then its snapshots and logs stay as they are.";
+    const data = { code: "DAMAGED", cause: code, file, offset };
+    this.#options.report({ level: "error", message: `${message}${had} ${plan}`, data });
+  }
+
   #readEpochs(): void {
-    const { epochs } = this.#options;
-    const listed = (name: string): boolean => this.#snapFiles.has(name);
-    const refuse = (failure: StorageFailure): void =>
-      failure.code === "BAD_EPOCH_FILE" ? this.#refused(failure) : this.#diskFailed(failure);
-    epochs.readDurable("currentEpoch", listed("currentEpoch"), (currentFailure, currentEpoch, note) => {
-      if (currentFailure !== null) return refuse(currentFailure);
+    this.#readEpoch("currentEpoch", (unreadable, currentEpoch, note) => {
       this.#note = note;
-      epochs.readDurable("acceptedEpoch", listed("acceptedEpoch"), (acceptedFailure, accepted) => {
-        if (acceptedFailure !== null) return refuse(acceptedFailure);
-        // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
-        const acceptedEpoch = accepted === NO_EPOCH ? null : accepted;
-        epochs.read(UNFINISHED_EPOCH, listed(UNFINISHED_EPOCH), (unfinishedFailure, unfinishedEpoch) => {
-          // The write was interrupted, so this epoch was never promised to anybody.
-          if (unfinishedFailure !== null && unfinishedFailure.code !== "BAD_EPOCH_FILE")
-            return refuse(unfinishedFailure);
-          this.#send({ type: "EPOCHS_READ", currentEpoch, acceptedEpoch, unfinishedEpoch });
-        });
-      });
+      const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";
+      this.#readPromise((acceptedEpoch, acceptedCopy) =>
+        // If it holds no number, the write was interrupted, so this epoch was never promised to anybody.
+        this.#readEpoch(UNFINISHED_EPOCH, (_unreadable, unfinishedEpoch) => {
+          const epochs = { currentEpoch, acceptedEpoch, acceptedCopy, unfinishedEpoch, origin } as const;
+          this.#send({ type: "EPOCHS_READ", epochs, unreadable });
+        }),
+      );
     });
+  }
+
+  #readPromise(done: (acceptedEpoch: Epoch | null, copy: Epoch | null) => void): void {
+    // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
+    const known = (epoch: Epoch | null): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
+    this.#readEpoch("acceptedEpoch", (firstUnreadable, first) =>
+      this.#readEpoch(ACCEPTED_COPY, (copyUnreadable, copy) => {
+        const unreadable = firstUnreadable ?? copyUnreadable;
+        if (unreadable !== null && first === null && copy === null) return this.#refused(unreadable);
+        if (unreadable !== null) {
+          const message = `${unreadable.message} It is written again from its twin.`;
+          this.#options.report({ level: "warn", message, data: { code: "EPOCH_RESTORED", file: unreadable.file } });
+        }
+        done(known(first), known(copy));
+      }),
+    );
+  }
+
+  /** `done` gets a failure only for a file that holds no number. */
+  #readEpoch(file: string, done: EpochRead): void {
+    const { epochs } = this.#options;
+    const read: EpochRead = (failure, epoch, note) => {
+      if (failure !== null && failure.code !== "BAD_EPOCH_FILE") return this.#diskFailed(failure);
+      if (failure !== null) this.#keptEpochs.add(file);
+      done(failure, epoch, note);
+    };
+    if (file === UNFINISHED_EPOCH) epochs.read(file, this.#snapFiles.has(file), read);
+    else epochs.readDurable(file, this.#snapFiles.has(file), read);
   }
 }
 

@@ -31,10 +31,12 @@ export type StorageFact =
        * txns in between, and a DIFF is not sufficient.
        */
       readonly truncatedTo: Zxid | null;
+      /** The files are damaged and unchanged. The server has no history until `repair` and a leader's snapshot. */
+      readonly damaged?: true;
       /** The second line of currentEpoch, if any; also set for a standalone server. */
       readonly note?: string;
       /**
-       * Only with `marksCommits`: the last zxid that is known to be committed, and the later txns of the log, which are
+       * Only with `appliesOnlyCommitted`: the last zxid that is known to be committed, and the later txns of the log, which are
        * not in the database.
        */
       readonly commits?: KnownCommits;
@@ -54,6 +56,9 @@ export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
 
 /** Note in currentEpoch: this server acknowledged its whole history alone, before it joined an ensemble. */
 export const STANDALONE_NOTE = "standalone";
+
+/** Note in currentEpoch: damaged files have been set aside, and no leader's history was acknowledged since. */
+export const REPAIR_NOTE = "repair";
 
 export interface LoggedTxn {
   readonly zxid: Zxid;
@@ -102,8 +107,8 @@ export interface StorageConfig {
    * Only for observers, whose acks are not counted.
    */
   readonly logsTxns: boolean;
-  /** Whether to store the last committed zxid, and to apply only committed txns at a start (`readonlymode.enabled`). */
-  readonly marksCommits: boolean;
+  /** Whether a start applies only txns that are known to be committed (`readonlymode.enabled`). */
+  readonly appliesOnlyCommitted: boolean;
 }
 
 export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
@@ -119,13 +124,20 @@ export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
   autoCreate: true,
   trustEmptySnapshot: false,
   logsTxns: true,
-  marksCommits: false,
+  appliesOnlyCommitted: false,
 };
 
-/** Durations in ms of log writes (including fsync), snapshots and recoveries. */
+/** Durations in ms of log writes (including fsync), snapshots and recoveries, and damage. */
 export type StorageCounters = Pick<
   ServerCounters,
-  "fsyncMs" | "slowFsyncs" | "snapshotMs" | "snapshotsFailed" | "recoveryMs"
+  | "fsyncMs"
+  | "slowFsyncs"
+  | "snapshotMs"
+  | "snapshotsFailed"
+  | "recoveryMs"
+  | "repairs"
+  | "scrubRounds"
+  | "scrubFindings"
 >;
 
 /**

@@ -5,7 +5,7 @@
  * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync the content of the
  * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
  */
-import { type Epoch, formatZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
@@ -20,12 +20,14 @@ import { LogReader } from "./log/log-reader.ts";
 import { LogWriter } from "./log/log-writer.ts";
 import { Purge } from "./purge.ts";
 import { Recovery } from "./recovery.ts";
+import { Scrubber } from "./scrubber.ts";
 import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
 import {
   type EpochKind,
   type LogReading,
   type LogVisitor,
   type RareFact,
+  REPAIR_NOTE,
   type ReplayedTxn,
   type SnapshotReason,
   type StorageConfig,
@@ -49,6 +51,8 @@ export interface StorageOptions {
    */
   readonly earliestMs?: () => number;
   readonly config: StorageConfig;
+  /** Whether other servers can have a quorum without this one, and replace damaged files; default: no. */
+  readonly mayRepair?: () => boolean;
   readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
   /** Receives measurements. */
@@ -72,8 +76,14 @@ export class Storage {
   readonly #tracer: Tracer | null;
   readonly #log: LogWriter;
   readonly #epochs: EpochFiles;
-  /** null if `marksCommits` is off. */
-  readonly #mark: CommitMark | null;
+  readonly #mark: CommitMark;
+  #committed = NO_ZXID;
+  /** Why the files must not be used; null once they have been set aside. */
+  #damage: StorageFailure | null = null;
+  /** currentEpoch has the note of a repair. */
+  #isUnderRepair = false;
+  /** null until the server serves for the first time. */
+  #scrubber: Scrubber | null = null;
   readonly #readers = new Set<LogReader>();
   #recovery: Recovery | null = null;
   /** A recovery requested while another one is under way. Only the outcome of the last one is reported. */
@@ -112,7 +122,7 @@ export class Storage {
       },
       failed: (failure) => this.#fail(failure),
     });
-    this.#mark = config.marksCommits ? new CommitMark(this.disk) : null;
+    this.#mark = new CommitMark(this.disk);
     this.#epochs = new EpochFiles(this.disk, (failure) => this.#fail(failure));
     this.#drawThresholds();
   }
@@ -123,6 +133,37 @@ export class Storage {
    */
   recover(): void {
     this.#recover(null);
+  }
+
+  /** The next recovery takes the files for damaged, because the tree in them differs from a quorum's after this txn. */
+  distrust(zxid: Zxid): void {
+    const message = `After txn ${formatZxid(zxid)}, the digest of this server's tree differs from that of a quorum.`;
+    this.#damage = { code: "TREE_DIFFERS", message, file: "snap", offset: 0 };
+  }
+
+  /** After a recovery that has found damage: revokes this server's vote and sets the files aside. Ends like `recover`. */
+  repair(): void {
+    this.#recover(null, true);
+  }
+
+  /** What is wrong with the history, until a leader's has been acknowledged; otherwise null. */
+  get damage(): string | null {
+    return this.#damage?.message ?? (this.#isUnderRepair ? "Its damaged files are set aside." : null);
+  }
+
+  /** Verifies a little of the files. To be called every half tick while everything in the tree is committed. */
+  scrub(): void {
+    if (this.#over || !this.logsTxns) return;
+    const { database, environment, report, counters = null, stepped } = this.#options;
+    this.#scrubber ??= new Scrubber({
+      ...{ database, environment, report, counters, stepped },
+      disk: this.disk,
+      log: this.#log,
+      verifyEpochs: (listed) => this.#epochs.verify(listed, (file) => this.#epochRestored(file)),
+      writesSnapshot: () => this.#snapshot !== null,
+      takeSnapshot: () => this.snapshot("count"),
+    });
+    this.#scrubber.step();
   }
 
   /** TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the disk. */
@@ -145,6 +186,8 @@ export class Storage {
   flush(): void {
     if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
+    if (this.#committed !== NO_ZXID && !this.#over)
+      this.#mark.write(Math.min(this.#committed, this.#log.durable) as Zxid);
   }
 
   /** Last zxid appended or recovered, durable or not. */
@@ -160,14 +203,15 @@ export class Storage {
   /** Writes the epoch file atomically. EPOCH_WRITTEN reports that it is durable. */
   writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
     if (this.#over) return;
+    if (kind === "currentEpoch") this.#isUnderRepair = false;
     // currentEpoch says how recent the history on the disk is. That history does not change.
     if (kind === "currentEpoch" && !this.logsTxns) return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
     this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
   }
 
-  /** Records that a quorum has everything up to this zxid. To be called regularly. */
+  /** Records that a quorum has everything up to this zxid. `flush` writes it, and nothing waits for that. */
   markCommitted(zxid: Zxid): void {
-    if (!this.#over && this.logsTxns) this.#mark?.write(zxid);
+    if (this.logsTxns && this.#options.config.epochFiles) this.#committed = zxid;
   }
 
   /**
@@ -177,7 +221,8 @@ export class Storage {
   writeNote(currentEpoch: Epoch, note: string | null): void {
     if (this.#over || !this.logsTxns) return;
     this.#log.hold();
-    this.#epochs.write("currentEpoch", currentEpoch, note, () => {
+    const kept = currentEpoch === NO_EPOCH && this.#isUnderRepair ? REPAIR_NOTE : note;
+    this.#epochs.write("currentEpoch", currentEpoch, kept, () => {
       this.#log.release();
       this.#fact({ type: "NOTE_WRITTEN" });
     });
@@ -267,7 +312,7 @@ export class Storage {
    */
   purge(): void {
     if (this.#over || this.#purge !== null) return;
-    this.#purgeWaits = !this.#ready || this.#recovery !== null;
+    this.#purgeWaits = !this.#ready || this.#recovery !== null || this.#damage !== null;
     if (this.#purgeWaits) return;
     const { config, report } = this.#options;
     this.#purge = new Purge(this.disk, config.snapRetainCount, report, () => {
@@ -286,13 +331,14 @@ export class Storage {
     });
   }
 
-  #recover(truncateTo: Zxid | null): void {
+  #recover(truncateTo: Zxid | null, setsAside = false): void {
     if (this.#over) return;
     if (this.#recovery !== null) {
       this.#recoverAgain = { truncateTo };
       return;
     }
-    const { database, config, environment, report, replayed, stepped } = this.#options;
+    const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
+    this.#committed = NO_ZXID;
     this.#replayedCount = 0;
     const sinceMs = environment.monotonicMs();
     this.#recovery = new Recovery(
@@ -309,14 +355,18 @@ export class Storage {
           replayed?.(txn, entry);
         },
         settle: (settled) => this.#settle(settled),
-        recovered: ({ lastZxid, currentEpoch, acceptedEpoch }, note, commits) => {
-          this.#options.counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        recovered: ({ lastZxid, currentEpoch, acceptedEpoch, damage }, note, commits) => {
+          counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+          if (setsAside && counters !== undefined) counters.repairs++;
+          this.#damage = damage;
+          this.#isUnderRepair = note === REPAIR_NOTE;
           this.#recovered(lastZxid, {
             type: "RECOVERED",
             lastZxid,
             currentEpoch,
             acceptedEpoch,
             truncatedTo: truncateTo,
+            ...(damage === null ? {} : { damaged: true }),
             ...(note === null ? {} : { note }),
             ...(commits === null ? {} : { commits }),
           });
@@ -324,7 +374,7 @@ export class Storage {
         failed: (failure) => this.#fail(failure),
         stepped,
       },
-      truncateTo,
+      { truncateTo, setsAside, mayRepair: mayRepair?.() ?? false, damage: this.#damage },
     );
     this.#recovery.start();
   }
@@ -346,7 +396,21 @@ export class Storage {
     if (this.#purge !== null) this.#purgeWaits = true;
     this.#purge?.cancel();
     for (const reader of [...this.#readers]) reader.fail();
-    this.#abandonSnapshot(() => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled)));
+    const written = (): void => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled));
+    this.#stopScrubbing(() => this.#abandonSnapshot(written));
+  }
+
+  #stopScrubbing(stopped: () => void): void {
+    if (this.#scrubber === null) stopped();
+    else this.#scrubber.stop(stopped);
+  }
+
+  #epochRestored(file: string): void {
+    const { report, counters } = this.#options;
+    if (counters !== undefined) counters.scrubFindings++;
+    const message = `snap/${file} had changed on the disk, and has been written again. Check the disk.`;
+    report({ level: "error", message, data: { code: "SCRUB_FOUND_DAMAGE", file: `snap/${file}` } });
+    this.#fact({ type: "NOTE_WRITTEN" });
   }
 
   /** Calls back when the running snapshot has been removed, at once if there is none. */
@@ -360,16 +424,20 @@ export class Storage {
   #replaceHistory(): void {
     const zxid = this.#options.database.lastProcessedZxid;
     const beyond = this.#log.lastAppended > zxid;
+    this.#committed = NO_ZXID;
+    this.#stopScrubbing(() => {});
     this.#log.replaceHistory(zxid, () => {
       if (!beyond) return this.#log.release();
       const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
       this.#options.report({ level: "warn", message: "The leader's history ends before this server's log.", data });
-      cutLogAfter({
-        disk: this.disk,
-        zxid,
-        done: () => this.#log.release(),
-        failed: (failure) => this.#fail(failure),
-      });
+      this.#stopScrubbing(() =>
+        cutLogAfter({
+          disk: this.disk,
+          zxid,
+          done: () => this.#log.release(),
+          failed: (failure) => this.#fail(failure),
+        }),
+      );
     });
     // Without a digest: the leader's tree changed while it was sent, and the last zxid that it may contain is unknown
     // here.
@@ -388,6 +456,7 @@ export class Storage {
       done: (zxid) => {
         this.#snapshot = null;
         counters?.snapshotMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        this.#scrubber?.snapshotTaken(zxid);
         this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
       },
       failed,
@@ -405,7 +474,7 @@ export class Storage {
     this.#abandonSnapshot(() => {});
   }
 
-  #fail(failure: StorageFailure): void {
+  #fail({ advice, ...failure }: StorageFailure): void {
     if (this.#over) return;
     this.#over = true;
     this.#recovery = null;
@@ -413,7 +482,11 @@ export class Storage {
     this.#log.stop();
     for (const reader of [...this.#readers]) reader.fail();
     this.disk.abandon();
-    this.#fact({ type: "STORAGE_FAILED", ...failure });
+    this.#fact({
+      type: "STORAGE_FAILED",
+      ...failure,
+      message: advice === undefined ? failure.message : `${failure.message} ${advice}`,
+    });
   }
 
   #fact(fact: RareFact): void {

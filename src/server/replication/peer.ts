@@ -116,9 +116,8 @@ export class Peer {
   tick(): void {
     const { chart, world } = this;
     const { readOnlyAfterMs } = world.limits;
-    if (readOnlyAfterMs === null) return;
     if (SERVING.some((state) => chart.matches(state))) return world.log.markCommitted(world.state.lastProcessed);
-    if (!chart.matches("looking.voting")) return;
+    if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
     if (world.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
     // A server that has lost its history would show an empty tree.
     const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
@@ -144,6 +143,12 @@ export class Peer {
       case "storage.recover":
         state.committedLog.clear();
         return log.recover();
+      case "storage.distrust":
+        clients.close();
+        this.uncommitted = [];
+        return log.distrust(effect.zxid);
+      case "storage.repair":
+        return log.repair();
       case "acceptedEpoch.write":
         return log.writeEpoch("acceptedEpoch", effect.epoch);
       case "currentEpoch.write":
@@ -267,16 +272,18 @@ export class Peer {
     this.chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
   }
 
-  #recovered({ lastZxid, acceptedEpoch, currentEpoch, truncatedTo, note, commits }: Recovered): void {
+  #recovered({ lastZxid, acceptedEpoch, currentEpoch, truncatedTo, note, commits, damaged }: Recovered): void {
     const { chart, world, roles } = this;
     if (commits !== undefined) {
       this.uncommitted = commits.beyond;
       this.#committed = Math.max(this.#committed, commits.upTo) as Zxid;
     }
+    if (damaged) world.state.committedLog.clear();
     world.treeReplaced();
     const refusal = world.membership.recovered(note ?? null);
     if (refusal !== null) return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
-    if (truncatedTo === null) return chart.send({ type: "RECOVERED", lastZxid, acceptedEpoch, currentEpoch });
+    if (truncatedTo === null)
+      return chart.send({ type: "RECOVERED", lastZxid, acceptedEpoch, currentEpoch, ...(damaged && { damaged }) });
     if (lastZxid === truncatedTo) return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     // The leader refers to a txn that this server never had. Reporting the true last zxid leads to a better plan.
     const reason = `asked to truncate to ${formatZxid(truncatedTo)}, but the log ends at ${formatZxid(lastZxid)}`;

@@ -2,7 +2,8 @@
  * This server's copy of the replicated state. Every committed txn passes through it to the tree, the committed log and
  * the clients. The roles decide when a txn is committed.
  */
-import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { Comparison } from "../../../spec/suspicion/divergence.ts";
+import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -64,11 +65,15 @@ export class Replica implements RoleState {
   readonly #report: Reporter;
   readonly #tracer: Tracer | null;
   #digestMismatchTold = false;
+  readonly #hasDigest: boolean;
+  #agreed = NO_ZXID;
+  #dissent: Comparison["dissent"] = null;
   /** Called for a txn that changes the members of the ensemble. */
   reconfigured: (configuration: string) => void = () => {};
 
   constructor(options: ReplicaOptions) {
     this.database = options.database;
+    this.#hasDigest = options.database.digest !== null;
     this.committedLog = options.committedLog;
     this.#storage = options.storage;
     this.#service = options.service;
@@ -94,6 +99,13 @@ export class Replica implements RoleState {
 
   exact(exact: boolean): void {
     this.database.exact = exact;
+    this.#agreed = NO_ZXID;
+    this.#dissent = null;
+  }
+
+  /** How the tree compares with the digests in the txns of this role. */
+  get comparison(): Comparison {
+    return { agreed: this.#agreed, dissent: this.#dissent };
   }
 
   slices(): TreeSnapshotter {
@@ -126,18 +138,23 @@ export class Replica implements RoleState {
     this.#counters.txnsApplied++;
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
-    if (database.exact && txn.digest !== null && !database.agreesWith(txn.digest)) this.#tellMismatch(txn);
+    if (database.exact) this.#storage.markCommitted(txn.zxid);
+    if (database.exact && txn.digest !== null && this.#hasDigest) this.#compareDigest(txn);
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
     if (!database.exact) this.#storage.postponeSnapshot();
     else if (this.#storage.snapshotDue) this.#storage.snapshot("count");
   }
 
-  /**
-   * As in Apache ZooKeeper, a mismatch is reported once and is not fatal, because some Apache versions write wrong
-   * digests.
-   */
-  #tellMismatch({ zxid, type }: Txn): void {
+  /** A mismatch alone is only reported, once: the leader may be the one that is wrong (spec/suspicion/divergence.ts). */
+  #compareDigest({ zxid, type, digest }: Txn): void {
+    if (this.database.agreesWith(digest)) {
+      this.#agreed = zxid;
+      this.#dissent = null;
+      return;
+    }
+    const { hi, lo } = this.database.digest!;
+    this.#dissent ??= { zxid, digest: BigInt.asIntN(64, (BigInt(hi) << 32n) + BigInt(lo)) };
     this.#counters.digestMismatches++;
     if (this.#digestMismatchTold) return;
     this.#digestMismatchTold = true;

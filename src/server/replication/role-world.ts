@@ -98,6 +98,8 @@ export type RoleLog = Pick<
   | "flush"
   | "markCommitted"
   | "recover"
+  | "distrust"
+  | "repair"
   | "truncate"
   | "snapshot"
   | "writeEpoch"

@@ -48,6 +48,8 @@ interface FakeFile {
   named: boolean;
 }
 
+/** A kernel writes old changes back by itself, so a file that is never synced does not use ever more memory. */
+const MOST_UNSYNCED = 1000;
 const AREAS = ["log", "snap", "data"] as const;
 
 export class FakeDisk {
@@ -281,6 +283,7 @@ function sizeOf(bytes: readonly Buffer[]): number {
 function change(file: FakeFile, made: Change): void {
   file.changes.push(made);
   file.content = applied(file.content, made);
+  if (file.changes.length > MOST_UNSYNCED) file.durable = applied(file.durable, file.changes.shift()!);
 }
 
 function sync(file: FakeFile): void {

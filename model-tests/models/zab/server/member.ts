@@ -194,6 +194,7 @@ export class Member {
       case "RENUMBERED":
       case "CRASH":
       case "WIPE":
+      case "DAMAGE":
         assert(false, "What happens to a server from outside is no step of its own.");
     }
   }

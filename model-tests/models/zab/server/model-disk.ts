@@ -6,10 +6,10 @@
 import { type History, lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import type { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import type { Cut, RecoveryEffect } from "../../../../spec/storage/recovery-setup.ts";
-import { type Epoch, NO_EPOCH, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { type Epoch, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
-import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
+import { type EpochKind, REPAIR_NOTE, type StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../../checker/chart-machine.ts";
 import { ChartSlot } from "./chart-slot.ts";
 
@@ -34,6 +34,8 @@ export interface DiskState {
   /** A leader's tree that is being written. `cutting`: later txns must be removed from the log first. */
   readonly snapshot: { readonly tree: History; readonly cutting: boolean } | null;
   readonly truncateTo: Zxid | null;
+  /** The log cannot be read. */
+  readonly damaged?: true;
 }
 
 export const EMPTY_DISK: DiskState = {
@@ -151,17 +153,17 @@ export class ModelDisk {
    * Loads everything again when no write is pending. A snapshot that is being written is abandoned, but txns that were
    * removed from the log for it stay removed. Returns null if the disk's content cannot result from a crash.
    */
-  recover(): Recovered | null {
+  recover(setsAside = false): Recovered | null {
     const { truncateTo, snapshot } = this.now;
     if (snapshot?.cutting === true) this.snapshotStep();
     this.#set({ truncateTo: null, snapshot: null });
-    return this.#recover(truncateTo);
+    return this.#recover(truncateTo, setsAside);
   }
 
   /** The history that a restart would load now. */
   peek(): History | null {
     const before = this.now;
-    const found = this.#recover(null);
+    const found = this.#recover(null, false);
     this.now = before;
     return found?.tree ?? null;
   }
@@ -205,7 +207,7 @@ export class ModelDisk {
     return txns;
   }
 
-  #recover(truncateTo: Zxid | null): Recovered | null {
+  #recover(truncateTo: Zxid | null, setsAside: boolean): Recovered | null {
     let recovered: Recovered | null = null;
     let emptyAt: Zxid = ZERO_ZXID;
     let tree: History = [];
@@ -225,12 +227,13 @@ export class ModelDisk {
           return chart.send({ type: "SNAPSHOT_LOADED" });
         case "recovery.startEmpty":
           emptyAt = effect.zxid;
+          [tree, replayed] = [[], []];
           return;
         case "recovery.createSnapshot":
           this.#set({ snapshots: [[]] });
           return chart.send({ type: "SNAPSHOT_CREATED" });
         case "recovery.replay": {
-          const found = this.#replay(tree, truncateTo);
+          const found = this.now.damaged ? null : this.#replay(tree, truncateTo);
           if (found === null) {
             const failure = { code: "LOG_GAP", message: "the log has a gap", file: "log", offset: 0 };
             return chart.send({ type: "DATA_REFUSED", failure });
@@ -239,11 +242,27 @@ export class ModelDisk {
           tree = [...tree, ...replayed];
           const cuts = [...this.#removals(truncateTo), ...found.cuts];
           const last = tree.length === 0 ? emptyAt : lastZxid(tree);
-          return chart.send({ type: "REPLAYED", lastZxid: last, cuts });
+          return chart.send({ type: "REPLAYED", lastZxid: last, committed: NO_ZXID, cuts });
         }
         case "recovery.readEpochs": {
-          const { currentEpoch, acceptedEpoch } = this.now;
-          return chart.send({ type: "EPOCHS_READ", currentEpoch, acceptedEpoch, unfinishedEpoch: null });
+          const { currentEpoch, acceptedEpoch, note } = this.now;
+          const origin = note === REPAIR_NOTE ? "repair" : "ensemble";
+          const epochs = {
+            currentEpoch,
+            acceptedEpoch,
+            acceptedCopy: acceptedEpoch,
+            unfinishedEpoch: null,
+            origin,
+          } as const;
+          return chart.send({ type: "EPOCHS_READ", epochs, unreadable: null });
+        }
+        case "recovery.revokeVote":
+          this.#set({ currentEpoch: NO_EPOCH, note: REPAIR_NOTE });
+          return chart.send({ type: "EPOCH_WRITTEN" });
+        case "recovery.setAside": {
+          const { damaged: _, ...rest } = this.now;
+          this.now = { ...rest, log: [], snapshots: [] };
+          return chart.send({ type: "FILES_SET_ASIDE" });
         }
         case "recovery.cut":
           this.#cut(effect.cut);
@@ -253,8 +272,9 @@ export class ModelDisk {
           return chart.send({ type: "EPOCH_WRITTEN" });
         case "recovery.recovered": {
           const { lastZxid, currentEpoch, acceptedEpoch } = effect;
+          const damaged = effect.damage !== null && { damaged: true as const };
           recovered = {
-            fact: { type: "RECOVERED", lastZxid, currentEpoch, acceptedEpoch, truncatedTo: truncateTo },
+            fact: { type: "RECOVERED", lastZxid, currentEpoch, acceptedEpoch, truncatedTo: truncateTo, ...damaged },
             tree,
             replayed,
           };
@@ -267,7 +287,10 @@ export class ModelDisk {
       }
     };
     const { autoCreate } = this.constructor as typeof ModelDisk;
-    const input = { truncateTo, epochFiles: true, autoCreate, trustEmptySnapshot: false };
+    // A gap that the protocol has made must not be hidden by a repair.
+    const mayRepair = this.now.damaged === true || this.now.note === REPAIR_NOTE;
+    const task = { truncateTo, mayRepair, damage: null, setsAside };
+    const input = { ...task, epochFiles: true, autoCreate, trustEmptySnapshot: false };
     const { state, outputs } = this.#recovery.initial(input);
     const chart = new ChartSlot(this.#recovery, state, { perform, unexpected: () => {} });
     for (const output of outputs) if (output.type === "effect") perform(output.effect);

@@ -84,14 +84,23 @@ export class ModelLog implements RoleLog {
     this.disk.replaceHistory(this.#options.tree());
   }
 
-  recover(): void {
-    const { truncateTo, acceptedEpoch } = this.disk.state;
-    const found = this.disk.recover();
+  distrust(): void {
+    assert(false, "Trees in the model do not differ.");
+  }
+
+  repair(): void {
+    this.recover(true);
+  }
+
+  recover(setsAside = false): void {
+    const { truncateTo } = this.disk.state;
+    const found = this.disk.recover(setsAside);
     if (found === null) return this.#options.broken();
     const { lastZxid } = found.fact;
     this.#restart(lastZxid);
     this.#options.recovered(found);
-    const { currentEpoch, note } = this.disk.state;
+    if (found.fact.damaged) return this.#options.fact(found.fact);
+    const { acceptedEpoch, currentEpoch, note } = this.disk.state;
     const epochs = { acceptedEpoch, currentEpoch, ...(note === null ? {} : { note }) };
     this.#options.fact({ type: "RECOVERED", lastZxid, ...epochs, truncatedTo: truncateTo });
   }

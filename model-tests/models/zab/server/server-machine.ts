@@ -45,11 +45,13 @@ export class ServerMachine {
 
   #step(state: ServerState, event: ServerEvent): { next: ServerState; outputs: readonly ServerOutput[] } {
     const { Member, Disk } = this.setting.parts;
-    if (event.type === "CRASH" || event.type === "WIPE") {
+    if (event.type === "CRASH" || event.type === "WIPE" || event.type === "DAMAGE") {
       const { connections } = new Member(this.setting, state);
       const disk = new Disk(event.type === "WIPE" ? WIPED_DISK : state.disk, this.setting.charts.recovery);
       if (event.type === "CRASH") disk.crash(event.kept);
-      const { next, outputs } = this.#start(state.self, disk.state);
+      if (event.type === "DAMAGE") disk.crash(0);
+      const found = event.type === "DAMAGE" ? { ...disk.state, damaged: true as const } : disk.state;
+      const { next, outputs } = this.#start(state.self, found);
       // The server takes part in elections again only after its restart, which is a separate step.
       const heard = outputs.filter(({ type }) => type !== "looks");
       return { next, outputs: [...connections, ...heard, { type: "dies" }] };

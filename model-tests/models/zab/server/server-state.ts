@@ -73,7 +73,9 @@ export type ServerEvent =
   | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" | "RECONFIG_TIMER" }
   | { readonly type: "CRASH"; readonly kept: number }
   /** The server returns with an empty directory. */
-  | { readonly type: "WIPE" };
+  | { readonly type: "WIPE" }
+  /** A crash after which the log cannot be read. */
+  | { readonly type: "DAMAGE" };
 
 /** Shared by all servers of a model. */
 export interface Charts {

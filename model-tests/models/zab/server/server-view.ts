@@ -2,7 +2,7 @@
 
 import type { Phase, ServerView } from "../../../../spec/invariants/zab-view.ts";
 import { type PeerContext, standing } from "../../../../spec/peer/setup.ts";
-import type { Epoch } from "../../../../spec/vocabulary.ts";
+import { type Epoch, NO_EPOCH } from "../../../../spec/vocabulary.ts";
 import { parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
 import type { MemberSetting } from "./member.ts";
 import type { ServerState } from "./server-state.ts";
@@ -23,7 +23,7 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
     leader: context.leader,
     epoch: role === "none" ? (0 as Epoch) : context.newEpoch,
     acceptedEpoch: disk.acceptedEpoch,
-    currentEpoch: disk.currentEpoch,
+    currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch,
     durable,
     logged: disk.snapshot !== null ? disk.snapshot.tree : durable === null ? null : [...durable, ...pending],
     tree: context.treeInDoubt ? null : tree,

@@ -7,6 +7,7 @@ import { loadConfig } from "../../../host/config/load-config.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
+import { filesOf } from "../../../server/persistence/epoch-files.ts";
 import { snapshotName } from "../../../server/persistence/file-names.ts";
 import { beginHistory, firstZxidAfter } from "../../../server/persistence/new-history.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
@@ -70,7 +71,7 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
     const files = await setAsideAfter(directory, after, kept.directory);
     await done((written) => beginHistory({ disk: directory.disk, database, zxid: first, environment, done: written }));
     // The server may run as another user than this command.
-    for (const name of [snapshotName(first), "acceptedEpoch", "currentEpoch"])
+    for (const name of [snapshotName(first), ...filesOf("acceptedEpoch"), "currentEpoch"])
       await copyPermissions(statSync(join(dirs.snap, snapshot)), join(dirs.snap, name));
     process.stdout.write(
       `The tree of ${formatZxid(after)} continues as ${formatZxid(first)}, without sessions. ${files.join(", ")}: kept as they were in ${aside.data}.\n`,

@@ -3,15 +3,16 @@
  * server state. A server gets them only after it has ended a notification with that same field, which Apache ZooKeeper
  * ignores and never sends. If Apache has replaced that server since, it skips them for their unknown state.
  */
+import type { Comparison } from "../../../../spec/suspicion/divergence.ts";
 import type { Status } from "../../../../spec/suspicion/outlook.ts";
-import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
+import { type Epoch, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, type JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 
 /** "BEAT" in ASCII. */
 export const HEARTBEAT_MARK = 0x42454154;
 
-export interface Heartbeat extends Status {
+export interface Heartbeat extends Status, Comparison {
   /** Whether the sender hears the receiver. */
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. */
@@ -32,6 +33,9 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.long(heartbeat.leader ?? -1);
   writer.long(heartbeat.currentEpoch);
   writer.long(heartbeat.zxid);
+  writer.long(heartbeat.agreed);
+  writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
+  writer.int64(heartbeat.dissent?.digest ?? 0n);
   writer.patchInt(at, writer.offset - at - 4);
 }
 
@@ -41,6 +45,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   if (disk === undefined || beatMs < 1)
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
   const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
+  const [agreed, differed, digest] = [reader.long() as Zxid, reader.long() as Zxid, reader.int64()];
   const flags = Object.fromEntries(FLAGS.map((flag, bit) => [flag, (bits & (1 << bit)) !== 0]));
   return {
     ...(flags as Record<(typeof FLAGS)[number], boolean>),
@@ -49,5 +54,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     leader: leader < 0 ? null : leader,
     currentEpoch,
     zxid,
+    agreed,
+    dissent: differed < 0 ? null : { zxid: differed, digest },
   };
 }

@@ -11,8 +11,8 @@ import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, logsOf, type StoredFile, snapshotsOf } from "../file-names.ts";
 import type { LogReading, LogReadingEnd, LogVisitor } from "../storage-facts.ts";
 import { follows } from "./log-format.ts";
-import { leapsOver } from "./log-replay.ts";
-import { LogWalk, type Step } from "./log-walk.ts";
+import { leapsOver, readTail } from "./log-replay.ts";
+import { type LogEnd, LogWalk, type Step } from "./log-walk.ts";
 import type { ActiveLog } from "./log-writer.ts";
 
 /**
@@ -101,7 +101,7 @@ export class LogReader implements LogReading {
     const { disk } = this.#options;
     this.#walk = new LogWalk(disk, logs, {
       record: ({ zxid, entry }) => this.#record(zxid, entry, logs),
-      fileEnded: (_end, next) => next(),
+      fileEnded: (end, next) => this.#fileEnded(end, next),
       done: () => this.#short(this.#last === null ? "missing" : "gap"),
       failed: () => this.#end("failed"),
     });
@@ -128,6 +128,16 @@ export class LogReader implements LogReading {
     if (this.#surveying) this.#readAgain(logs);
     else this.#end("complete");
     return "stop";
+  }
+
+  /** If the next file begins an epoch, its zxids would not show that damage has hidden the rest of this one. */
+  #fileEnded({ file, length, exact }: LogEnd, next: () => void): void {
+    if (exact) return next();
+    readTail(this.#options.disk, file, length, (failure, tail) => {
+      if (failure !== null) this.#end("failed");
+      else if (tail?.length === 0) next();
+      else this.#short("gap");
+    });
   }
 
   #takeAnchor(): boolean {

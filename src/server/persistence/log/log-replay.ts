@@ -67,6 +67,8 @@ export class LogReplay {
    * syncs it: the last process may have died between a write and its sync.
    */
   #tail: { file: LogFile; length: number } | null = null;
+  /** The last incomplete record, until a digest shows that no txn is missing there. */
+  #torn: { file: LogFile; length: number; last: Zxid } | null = null;
   /** A file without a header. It is harmless only if nothing was written after it. */
   #headless: LogFile | null = null;
 
@@ -129,6 +131,10 @@ export class LogReplay {
     database.apply(txn);
     this.#last = zxid;
     this.#count += 1;
+    if (this.#torn !== null && txn.digest !== null && zxid >= this.#fuzzyUpTo) {
+      if (!database.agreesWith(txn.digest)) return this.#refuseTorn(this.#torn);
+      this.#torn = null;
+    }
     this.#checkDigest(txn);
     this.#options.replayed(txn, entry);
     return "on";
@@ -144,6 +150,12 @@ export class LogReplay {
   #refuse(code: string, message: string, file: LogFile, offset: number): Step {
     this.#options.refused({ code, message, file: `log/${file.name}`, offset });
     return "stop";
+  }
+
+  /** If the next file begins an epoch, the zxids show no gap. */
+  #refuseTorn({ file, length, last }: { file: LogFile; length: number; last: Zxid }): Step {
+    const message = `log/${file.name} ends inside a record at offset ${length}, and the digests of later txns show that txns after ${formatZxid(last)} are missing.`;
+    return this.#refuse("LOG_GAP", message, file, length);
   }
 
   #refuseHeadless(file: LogFile): Step {
@@ -172,8 +184,8 @@ export class LogReplay {
    */
   #refuseLost(snapshot: Zxid): void {
     const file = `snap/${snapshotName(snapshot)}`;
-    const message = `${file} cannot be used, and the log ends before it, at ${formatZxid(this.#last)}. ${wayOut(formatZxid(this.#last))}`;
-    this.#options.refused({ code: "SNAPSHOT_LOST", message, file, offset: 0 });
+    const message = `${file} cannot be used, and the log ends before it, at ${formatZxid(this.#last)}.`;
+    this.#options.refused({ code: "SNAPSHOT_LOST", message, advice: wayOut(formatZxid(this.#last)), file, offset: 0 });
   }
 
   #fileEnded(end: LogEnd, next: () => void): void {
@@ -201,14 +213,16 @@ export class LogReplay {
     if (verdict === "corrupt") {
       if (headless) return void this.#refuse("BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`, file, 0);
       const last = formatZxid(this.#last);
-      const message = `log/${file.name} is damaged at offset ${length}, after ${last}, where a complete record is expected: what follows may have been acknowledged. ${wayOut(last)}`;
-      return void this.#refuse("CORRUPT_RECORD", message, file, length);
+      const message = `log/${file.name} is damaged at offset ${length}, after ${last}, where a complete record is expected: what follows may have been acknowledged.`;
+      const place = { file: `log/${file.name}`, offset: length };
+      return this.#options.refused({ code: "CORRUPT_RECORD", message, advice: wayOut(last), ...place });
     }
     if (verdict === "torn") {
       const lost = tail?.length ?? 0;
       const message = `log/${file.name} ends inside a write at offset ${length}, after ${formatZxid(this.#last)}: ${lost} bytes that were never acknowledged.`;
       const data = { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: lost };
       this.#options.report({ level: "warn", message, data });
+      this.#torn = { file, length, last: this.#last };
     }
     this.#tail = { file, length };
     next();
@@ -280,7 +294,7 @@ const WINDOW_BYTES = 2 ** 20;
  */
 type TailRead = (failure: StorageFailure | null, tail: Buffer | null) => void;
 
-function readTail(disk: DiskClient, file: LogFile, offset: number, done: TailRead): void {
+export function readTail(disk: Pick<DiskClient, "read">, file: LogFile, offset: number, done: TailRead): void {
   let end = offset;
   let longestTear = LONGEST_GROUP_BYTES;
   const look = (from: number): void => {

@@ -37,7 +37,7 @@ export interface LogWalkVisitor {
 }
 
 export class LogWalk {
-  readonly #disk: DiskClient;
+  readonly #disk: Pick<DiskClient, "read">;
   readonly #files: readonly LogFile[];
   readonly #visitor: LogWalkVisitor;
   #scanner = new RecordScanner(0);
@@ -51,7 +51,7 @@ export class LogWalk {
   #stopped = false;
 
   /** `files`: oldest first. `from`: where a record of the first one begins; 0 = at its header. */
-  constructor(disk: DiskClient, files: readonly LogFile[], visitor: LogWalkVisitor, from = 0) {
+  constructor(disk: Pick<DiskClient, "read">, files: readonly LogFile[], visitor: LogWalkVisitor, from = 0) {
     this.#disk = disk;
     this.#files = files;
     this.#visitor = visitor;

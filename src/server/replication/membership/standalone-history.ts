@@ -3,6 +3,7 @@
  */
 import { votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
+import { REPAIR_NOTE } from "../../persistence/storage-facts.ts";
 import { parseConfigurations } from "./joint-configuration.ts";
 
 /**
@@ -10,6 +11,8 @@ import { parseConfigurations } from "./joint-configuration.ts";
  * standalone, or null
  */
 export function refusalToRunStandalone(note: string | null, dataDir: string): string | null {
+  if (note === REPAIR_NOTE)
+    return "this directory belongs to an ensemble, and its history is incomplete because a repair has begun. Start the server with its configuration again";
   const voters = (parseConfigurations(note) ?? []).flatMap((configuration) => votersOf(configuration));
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
   if (members.length < 2) return null;

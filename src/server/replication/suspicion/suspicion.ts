@@ -5,6 +5,7 @@
 
 import { standing } from "../../../../spec/peer/setup.ts";
 import { type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
+import { divergenceOf } from "../../../../spec/suspicion/divergence.ts";
 import {
   type Failing,
   type Outlook,
@@ -25,11 +26,13 @@ import type { ElectionRole } from "../election/election-role.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
+import type { Replica } from "../replica.ts";
 import { BEATS_OF_SILENCE } from "./contact.ts";
 
 export interface SuspicionOptions {
   readonly config: ServerConfig;
   readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite">;
+  readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly report: Reporter;
@@ -48,6 +51,9 @@ export interface SuspicionOptions {
 const STALLED_AFTER_MS = 2500;
 /** Fewer than a full disk needs to count as stalled, so that followers whose disks are full too have said so by then. */
 const SLOW_AFTER_BEATS = 2;
+
+/** While a server restarts, it is often true for a moment that nobody can lead. That is no reason for an alarm. */
+const CONSTRAINED_AFTER_BEATS = 20;
 
 /** Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
@@ -104,12 +110,23 @@ export class Suspicion {
       verdict.type !== this.#lastVerdict || verdict.type === "LEADER_DESERTED" || verdict.type === "LEADER_APPOINTED";
     this.#lastVerdict = verdict.type;
     if (isNews) this.chart.send(verdict);
+    this.#compareTrees();
     this.tell(port.contacts.keys());
+  }
+
+  #compareTrees(): void {
+    const { member, port, replica } = this.#options;
+    if (!member.peer.state.endsWith(".broadcast")) return;
+    const peers = [...port.contacts].flatMap(([id, { isSilent, latest }]) =>
+      !isSilent && latest?.isEstablished ? { ...latest, id } : [],
+    );
+    const zxid = divergenceOf(member.quorum, replica.comparison, peers);
+    if (zxid !== null) member.peer.send({ type: "TREE_DIFFERS", zxid });
   }
 
   /** Sends a heartbeat to these servers. */
   tell(peers: Iterable<ServerId>): void {
-    const status = statusOf(this.#outlook());
+    const status = { ...statusOf(this.#outlook()), ...this.#options.replica.comparison };
     for (const id of peers) this.#options.port.tell(id, status);
   }
 
@@ -117,7 +134,8 @@ export class Suspicion {
   #afterVotes(verdict: Verdict): Verdict {
     const isAboutElection = verdict.type === "LEADER_APPOINTED" || verdict.type === "HISTORY_ELSEWHERE";
     this.#undecidedBeats = isAboutElection ? this.#undecidedBeats + 1 : 0;
-    return isAboutElection && this.#undecidedBeats < BEATS_OF_SILENCE ? { type: "NO_LEADER" } : verdict;
+    const patience = verdict.type === "HISTORY_ELSEWHERE" ? CONSTRAINED_AFTER_BEATS : BEATS_OF_SILENCE;
+    return isAboutElection && this.#undecidedBeats < patience ? { type: "NO_LEADER" } : verdict;
   }
 
   #watchDisk(): void {
