@@ -32,6 +32,7 @@ type Sources<Event extends { readonly type: string }> = Readonly<Record<Event["t
 export const PEER_EVENTS: Sources<PeerEvent> = {
   RECOVERED: "disk",
   TREE_DIFFERS: "wire",
+  EPOCH_OVERTAKEN: "wire",
   STORAGE_FAILED: "disk",
   MEMBERSHIP_CHANGED: "inside",
   ACCEPTED_EPOCH_WRITTEN: "disk",

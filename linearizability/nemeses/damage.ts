@@ -212,7 +212,7 @@ const unreadableEpoch: Damage = (files, random) => {
   const isTwice = first === second && /^\d+$/.test(first!);
   const file = random.pick(["currentEpoch", ...(isTwice ? promises : [])]);
   if (!files.names().includes(file)) return null;
-  const text = random.pick(["", "x", "-7", "\0\0"]);
+  const text = random.pick(["", "x", "\0\0"]);
   files.write(file, Buffer.from(text));
   return `${file} reads ${JSON.stringify(text)}`;
 };

@@ -5,7 +5,7 @@ import type { Mutant } from "../checker/check.ts";
 import type { ZabProperties } from "../models/zab/abstract.ts";
 import type { ZabBounds } from "../models/zab/layout.ts";
 import { PRODUCTION, type ZabParts } from "../models/zab/server/member.ts";
-import { ONE_CRASH } from "../models/zab/zab-checks.ts";
+import { ONE_CRASH, REPAIR_PROPERTIES } from "../models/zab/zab-checks.ts";
 import { ALL_PROPERTIES, boundsText, zabModel } from "../models/zab/zab-model.ts";
 
 export interface ZabMutant {
@@ -20,9 +20,8 @@ export interface ZabMutant {
   readonly only?: boolean;
 }
 
-function withKillerOnly(killer: string): ZabProperties {
+function withKillerOnly(killer: string, { always, neverStep }: ZabProperties): ZabProperties {
   const isKiller = ({ id, name }: { readonly id: string; readonly name: string }) => `${id} ${name}` === killer;
-  const { always, neverStep } = ALL_PROPERTIES;
   return {
     always: always.filter(isKiller),
     neverStep: neverStep.filter(isKiller),
@@ -34,7 +33,8 @@ function withKillerOnly(killer: string): ZabProperties {
 export function asMutant(mutant: ZabMutant): Mutant {
   const { name, story, killer, depth, only = false } = mutant;
   const bounds = { ...ONE_CRASH, ...mutant.bounds };
-  const properties = only ? withKillerOnly(killer) : ALL_PROPERTIES;
+  const all = bounds.repairs ? REPAIR_PROPERTIES : ALL_PROPERTIES;
+  const properties = only ? withKillerOnly(killer, all) : all;
   const parts = { ...PRODUCTION, ...mutant.parts };
   const load = async () => zabModel({ bounds, parts, properties });
   return { name, story, killer, depth, bounds: boundsText(bounds), symmetry: true, load };

@@ -12,6 +12,7 @@ import { EPOCH_MUTANTS } from "./zab-epoch-mutants.ts";
 import { asMutant, type ZabMutant } from "./zab-mutant.ts";
 import { PLAN_MUTANTS } from "./zab-plan-mutants.ts";
 import { RECOVERY_MUTANTS } from "./zab-recovery-mutants.ts";
+import { REPAIR_MUTANTS } from "./zab-repair-mutants.ts";
 import { SYNC_MUTANTS } from "./zab-sync-mutants.ts";
 
 // Our own mutants: errors in the roles, which connect charts and cores (src/server/replication).
@@ -72,6 +73,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
 const ZAB_CORE_MUTANTS: readonly ZabMutant[] = [
   ...SYNC_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...REPAIR_MUTANTS,
   ...EPOCH_MUTANTS,
   ...BROADCAST_MUTANTS,
   ...WIRING_MUTANTS,

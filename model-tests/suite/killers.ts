@@ -24,6 +24,8 @@ import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
 import { WATCH_INVARIANTS } from "../../spec/invariants/watch.invariants.ts";
 import {
   ZAB_INVARIANTS as PRODUCTION_INVARIANTS,
+  REPAIR_INVARIANT,
+  REPAIR_STEP_INVARIANT,
   ZAB_LIVENESS,
   ZAB_STEP_INVARIANTS,
 } from "../../spec/invariants/zab.invariants.ts";
@@ -61,7 +63,13 @@ export const FAMILIES: readonly Family[] = [
   { name: "zab-tla", invariants: names(ZAB_INVARIANTS), mutants: ZAB_MUTANTS },
   {
     name: "zab",
-    invariants: titles([...PRODUCTION_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS]),
+    invariants: titles([
+      ...PRODUCTION_INVARIANTS,
+      ...ZAB_STEP_INVARIANTS,
+      ...ZAB_LIVENESS,
+      REPAIR_INVARIANT,
+      REPAIR_STEP_INVARIANT,
+    ]),
     mutants: ZAB_PRODUCTION_MUTANTS,
   },
   {

@@ -23,6 +23,7 @@ await runTool(command, async () => {
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
     checks: [
       ["mc1/slice", 60_000],
+      ["repair/break", 20_000],
       ["election/MC4 slice", 30_000],
       ["election/MC4 observer", 30_000],
       ["election/MC4 new epoch", 60_000],

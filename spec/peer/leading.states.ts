@@ -120,7 +120,7 @@ export const leading = peerSetup.createStateConfig({
         type: "effect",
         params: ({ event }) => ({
           type: "broadcast.close",
-          followed: event.type === "COUNTER_EXHAUSTED" || event.type === "LEADERSHIP_TRANSFERRED",
+          followed: ["COUNTER_EXHAUSTED", "EPOCH_OVERTAKEN", "LEADERSHIP_TRANSFERRED"].includes(event.type),
         }),
       },
       on: {
@@ -131,6 +131,11 @@ export const leading = peerSetup.createStateConfig({
         LEARNER_CAUGHT_UP: { actions: { type: "hot", params: { handler: "leader.caughtUp" } } },
         LOG_APPENDED: { actions: { type: "hot", params: { handler: "leader.appended" } } },
         TREE_DIFFERS: treeDiffers,
+        EPOCH_OVERTAKEN: {
+          target: toSettling,
+          description: "A server cannot join until there is an epoch after the one that it has accepted.",
+          actions: { type: "effect", params: ({ event }) => ({ type: "acceptedEpoch.write", epoch: event.epoch }) },
+        },
         COUNTER_EXHAUSTED: {
           target: toSettling,
           description: "All 32-bit counters of this epoch are used up, so a new epoch is needed.",

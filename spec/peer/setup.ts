@@ -101,6 +101,8 @@ export type PeerEvent =
   | { readonly type: "LISTEN_FAILED"; readonly message: string }
   | { readonly type: "QUORUM_LOST" }
   | { readonly type: "COUNTER_EXHAUSTED" }
+  /** A server without a role has accepted this later epoch, so it refuses this leader. */
+  | { readonly type: "EPOCH_OVERTAKEN"; readonly epoch: Epoch }
   /** A follower has all of this leader's txns and one more, so it wins the next election. */
   | { readonly type: "LEADERSHIP_TRANSFERRED"; readonly successor: ServerId }
   | { readonly type: "ACK" | "REQUEST" | "LEARNER_PING" | "LEARNER_REVALIDATE" | "LEARNER_CAUGHT_UP" };

@@ -205,6 +205,11 @@ export const logTooShort = ({ lastZxid, committed }: Extract<RecoveryEvent, { ty
   return because("LOG_TOO_SHORT", "log", message);
 };
 
+export const treeDiffers = (zxid: Zxid): StorageFailure => {
+  const message = `After txn ${formatZxid(zxid)}, the digest of this server's tree differs from that of a quorum.`;
+  return because("TREE_DIFFERS", "snap", message);
+};
+
 export const UNFINISHED_REPAIR = because(
   "UNFINISHED_REPAIR",
   "snap/currentEpoch",

@@ -73,6 +73,7 @@ const peer = samples(
       { lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch, damaged: fc.constant(true as const) },
       { requiredKeys: ["lastZxid", "acceptedEpoch", "currentEpoch"] },
     ),
+    EPOCH_OVERTAKEN: record({ epoch }),
     TREE_DIFFERS: record({ zxid }),
     MEMBERSHIP_CHANGED: record({ quorum, kind: pick("participant", "observer") }),
     STORAGE_FAILED: record({ code: fc.constant("EIO"), message: fc.constant("read failed") }),

@@ -31,7 +31,7 @@ import { LeaseRig, leaseAlphabet } from "./rigs/lease-rig.ts";
 import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
 import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./rigs/observed-server-rig.ts";
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
-import { EMPTY, lastZxidOf, USED } from "./rigs/peer-disks.ts";
+import { DAMAGED, EMPTY, recoveredFrom, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
 import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-rig.ts";
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
@@ -68,19 +68,15 @@ function peerSetting(name: string, leastPairs: number, variant: PeerVariant): Se
     leastPairs,
     input: { self, kind, standalone, quorum: { voters }, initLimitMs: INIT_LIMIT_MS },
     alphabet: peerAlphabet(variant),
-    seeds: standalone || voters.length === 1 ? [] : [leaderNeverListens(variant)],
+    seeds: standalone || voters.length === 1 || variant.disk.damaged ? [] : [leaderNeverListens(variant)],
     rig: () => new PeerRig(variant),
   };
 }
 
 /** A learner makes all permitted attempts, then gives up. */
 function leaderNeverListens({ disk, kind, voters }: PeerVariant): EventObject[] {
-  const { acceptedEpoch, currentEpoch } = disk;
   const retry = `xstate.after.connectRetry.peer.${kind === "observer" ? "observing" : "following"}.discovery.retrying`;
-  const start = [
-    { type: "RECOVERED", lastZxid: lastZxidOf(disk), acceptedEpoch, currentEpoch },
-    { type: "ELECTED", leader: voters.at(-1) },
-  ];
+  const start = [recoveredFrom(disk), { type: "ELECTED", leader: voters.at(-1) }];
   const tries = Array.from({ length: MAX_CONNECT_ATTEMPTS }, () => [
     { type: "LEADER_CONNECT_FAILED" },
     { type: retry },
@@ -336,6 +332,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         ...peerSetting("a voter of five", 400, { ...three, self: 2, kind: "participant", voters: [1, 2, 3, 5, 6] }),
         similar: true,
       },
+      peerSetting("a voter with a damaged log", 100, { ...three, self: 2, kind: "participant", disk: DAMAGED }),
       peerSetting("an observer", 200, { ...three, self: 4, kind: "observer" }),
       peerSetting("the only voter", 40, { ...three, self: 1, kind: "participant", voters: [1], observers: [4] }),
       peerSetting("a server alone", 4, {

@@ -5,12 +5,12 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import type { RecoveryContext } from "../../../spec/storage/recovery-setup.ts";
+import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 import { PairGraph } from "./pair-graph.ts";
 import { type Reference, Run } from "./replay.ts";
-import { type DiskStory, RecoveryRig } from "./rigs/recovery-rig.ts";
+import { DISTRUSTED, type DiskStory, RecoveryRig } from "./rigs/recovery-rig.ts";
 
 const coverage = new ChartCoverage(recoveryMachine);
 const pairs = new Set<string>();
@@ -39,7 +39,9 @@ function next(story: DiskStory, chart: Reference): string | null {
       return story.logs === "changed" ? "DATA_REFUSED" : "REPLAYED";
     }
     case "epochs.reading":
-      return story.epochs === "nonsense" ? "DATA_REFUSED" : "EPOCHS_READ";
+      return story.epochs === "forgotten" ? "DATA_REFUSED" : "EPOCHS_READ";
+    case "damaged.settingAside":
+      return "FILES_SET_ASIDE";
     case "removing":
     case "promising.tidying":
       return "CUT_MADE";
@@ -55,7 +57,10 @@ function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mis
   const all: string[] = [];
   paths++;
   const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
-  const input = { truncateTo, epochFiles, autoCreate, trustEmptySnapshot };
+  const setsAside = story.repair === "now";
+  const damage = setsAside ? treeDiffers(DISTRUSTED) : null;
+  const task = { truncateTo, mayRepair: story.repair !== "impossible", setsAside, damage };
+  const input = { ...task, epochFiles, autoCreate, trustEmptySnapshot };
   const run = new Run(new PairGraph(recoveryMachine, input, coverage), new RecoveryRig(story), pairs);
   let { mismatch } = run.start();
   for (let steps = 0; ; steps++) {
@@ -72,14 +77,15 @@ function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mis
 function* stories(): Generator<DiskStory> {
   for (const newest of ["good", "short", "changed", "none"] as const)
     for (const oldest of ["good", "none"] as const)
-      for (const logs of ["whole", "torn", "changed", "empty", "none"] as const)
-        for (const epochs of ["good", "none", "nonsense", "leftover"] as const)
+      for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const)
+        for (const epochs of ["good", "none", "nonsense", "leftover", "ahead", "repair", "forgotten"] as const)
           for (const truncateTo of [null, 4 as Zxid])
             for (const epochFiles of [true, false])
               for (const flags of [0, 1, 2, 3]) {
                 const [autoCreate, trustEmptySnapshot] = [(flags & 1) === 0, (flags & 2) !== 0];
                 const story = { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot };
-                if (isTold(story)) yield story;
+                for (const repair of ["impossible", "possible", "now"] as const)
+                  if (isTold({ ...story, repair })) yield { ...story, repair };
               }
 }
 
@@ -88,7 +94,13 @@ function isTold(story: DiskStory): boolean {
   const { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
   const bare = newest === "none" && oldest === "none";
   if (!bare && (!autoCreate || trustEmptySnapshot)) return false;
-  if (!epochFiles && epochs !== "good") return false;
+  if (!epochFiles && (epochs !== "good" || story.repair !== "impossible")) return false;
+  // What only a repair adds is tried with the default settings.
+  const isOfRepair =
+    story.repair !== "impossible" || logs === "short" || ["ahead", "repair", "forgotten"].includes(epochs);
+  if (isOfRepair && (!autoCreate || trustEmptySnapshot || truncateTo !== null || (oldest === "none" && !bare)))
+    return false;
+  if (story.repair === "now" && (newest !== "good" || logs !== "short")) return false;
   if (truncateTo !== null && logs !== "whole") return false;
   // Without snapshots, the logs would have no starting point.
   return !(bare && trustEmptySnapshot && logs === "changed");
@@ -98,12 +110,7 @@ function isTold(story: DiskStory): boolean {
  * Not covered here: files in the wrong directory, logs with an invalid header, epochs that no crash explains (tested in
  * src/server/persistence).
  */
-const NEVER = [
-  "listing DATA_REFUSED#0",
-  "probing DATA_REFUSED#0",
-  "epochs.judging always#0",
-  "epochs.judging always#1",
-];
+const NEVER = ["listing DATA_REFUSED#0", "probing DATA_REFUSED#0", "epochs.judging always#3"];
 
 test("recovery follows its chart for every content of the disk and every failing operation", () => {
   const mismatches: string[] = [];

@@ -32,7 +32,8 @@ export class DiskAnswers {
 
   ask(id: number, operation: Asked["operation"], file: string, sync: boolean, upTo: Zxid): void {
     this.#asked.set(id, { operation, file, sync, upTo });
-    if (operation !== "disk.rename") return;
+    // Nothing relies on a file that is set aside.
+    if (operation !== "disk.rename" || file.includes("/damaged-")) return;
     if (this.#synced.delete(temporaryOf(file))) return;
     this.#refuse("disk-answered", `a file is renamed to ${file}`, "its fsync first");
   }

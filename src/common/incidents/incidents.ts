@@ -153,6 +153,7 @@ class History {
     if (end?.event.type === "STORAGE_FAILED") return [{ server: leader, cause: diskCause(end) }];
     if (end?.event.type === "COUNTER_EXHAUSTED") return [{ server: leader, cause: "counter exhausted" }];
     if (end?.event.type === "TREE_DIFFERS") return [{ server: leader, cause: "tree differs" }];
+    if (end?.event.type === "EPOCH_OVERTAKEN") return [{ server: leader, cause: "overtaken" }];
     if (end?.event.type === "REPLACED") return [{ server: leader, cause: "replaced" }];
     if (end !== null && !votes(life, end.atMs)) return [{ server: leader, cause: "removed" }];
     if (end?.event.type === "LEADERSHIP_TRANSFERRED") {

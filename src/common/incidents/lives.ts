@@ -24,6 +24,8 @@ export type Cause =
   | "disk stalled"
   /** A quorum had another digest. */
   | "tree differs"
+  /** A server had accepted a later epoch. */
+  | "overtaken"
   /** The last transaction number of the epoch was used. */
   | "counter exhausted"
   /** An operator has made another server the leader. */

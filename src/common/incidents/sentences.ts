@@ -17,6 +17,7 @@ export const DID: Readonly<Record<Cause, readonly [one: string, several: string]
     "could not write because their disks hung or were full",
   ],
   "tree differs": ["had another tree than a quorum", "had other trees than a quorum"],
+  overtaken: ["stepped down so that a server with a later epoch could join", "stepped down for a later epoch"],
   "counter exhausted": ["had used up its epoch's transaction numbers", "had used up their epoch's transaction numbers"],
   transferred: ["transferred the leadership, as ordered", "transferred the leadership, as ordered"],
   removed: ["was removed from the voters", "were removed from the voters"],

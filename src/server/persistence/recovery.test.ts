@@ -48,7 +48,7 @@ describe("a start", () => {
     expect(server.facts).toEqual([
       { type: "RECOVERED", lastZxid: 0, currentEpoch: 0, acceptedEpoch: 0, truncatedTo: null },
     ]);
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
     expect(server.names("log")).toEqual([]);
   });
 
@@ -85,7 +85,7 @@ describe("a start", () => {
   test("in an unexpectedly empty directory makes a server that must not be elected", () => {
     const server = StorageHarness.fresh({ autoCreate: false });
     expect(server.lastZxid).toBe(-1);
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "currentEpoch"]);
+    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch"]);
     expect(String(server.disk.files("snap").get("currentEpoch"))).toBe("-1");
   });
 
@@ -285,9 +285,10 @@ describe("the start is refused without changing the disk if", () => {
   });
 
   test("an epoch file is invalid", () => {
-    expect(refused((_log, disk) => disk.put("snap", "acceptedEpoch", Buffer.from("x")))).toBe(
-      "BAD_EPOCH_FILE snap/acceptedEpoch 0",
-    );
+    const both = refused((_log, disk) => {
+      for (const file of ["acceptedEpoch", "acceptedEpoch.copy"]) disk.put("snap", file, Buffer.from("x"));
+    });
+    expect(both).toBe("BAD_EPOCH_FILE snap/acceptedEpoch 0");
     expect(refused((_log, disk) => disk.put("snap", "currentEpoch", Buffer.alloc(0)))).toBe(
       "BAD_EPOCH_FILE snap/currentEpoch 0",
     );
@@ -299,6 +300,7 @@ describe("the start is refused without changing the disk if", () => {
   ])("an epoch file reads %s, with advice if that is an impossible epoch", (text, isAdvised) => {
     const server = StorageHarness.fresh();
     server.disk.put("snap", "acceptedEpoch", Buffer.from(text));
+    server.disk.remove("snap", "acceptedEpoch.copy");
     expect(server.restarted().last("STORAGE_FAILED")?.message.includes("no ensemble can have reached")).toBe(isAdvised);
   });
 

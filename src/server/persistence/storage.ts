@@ -5,6 +5,7 @@
  * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync the content of the
  * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
  */
+import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
@@ -137,8 +138,7 @@ export class Storage {
 
   /** The next recovery takes the files for damaged, because the tree in them differs from a quorum's after this txn. */
   distrust(zxid: Zxid): void {
-    const message = `After txn ${formatZxid(zxid)}, the digest of this server's tree differs from that of a quorum.`;
-    this.#damage = { code: "TREE_DIFFERS", message, file: "snap", offset: 0 };
+    this.#damage = treeDiffers(zxid);
   }
 
   /** After a recovery that has found damage: revokes this server's vote and sets the files aside. Ends like `recover`. */

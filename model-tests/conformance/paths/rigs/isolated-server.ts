@@ -66,6 +66,18 @@ export class IsolatedServer {
     this.host.endTurn();
   }
 
+  /** Calls the server directly, as part of an input that does nothing. */
+  act(act: () => void): void {
+    const { server } = this;
+    const { step } = server;
+    server.step = (input, effects) => {
+      server.step = step;
+      server.step(input, effects);
+      act();
+    };
+    this.input({ type: "LISTENING", port: "client" });
+  }
+
   /** Answers the oldest operation that `which` selects. @returns false if there is none */
   answer(which: (effect: DiskEffect) => boolean = () => true): boolean {
     const at = this.underWay.findIndex(which);

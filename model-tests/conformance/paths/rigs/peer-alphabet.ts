@@ -1,9 +1,17 @@
 /** Data for the peer chart's events that can occur on a real server in its state, both valid and invalid. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
-import { counterOf, epochOf, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  counterOf,
+  epochOf,
+  makeZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type ServerId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type DiskContent, lastZxidOf } from "./peer-disks.ts";
+import { type DiskContent, lastZxidOf, recoveredFrom } from "./peer-disks.ts";
 
 export interface PeerVariant {
   readonly self: number;
@@ -31,14 +39,13 @@ function payloads(type: string, context: PeerContext, variant: PeerVariant): rea
   // The number of servers that a quorum needs in addition to this one.
   const needed = others.slice(0, Math.floor(variant.voters.length / 2));
   switch (type as PeerEvent["type"]) {
-    case "RECOVERED": {
-      const fromStart = acceptedEpoch === 0 && lastZxid === 0;
-      const { disk } = variant;
-      const payload = fromStart
-        ? { lastZxid: lastZxidOf(disk), acceptedEpoch: disk.acceptedEpoch, currentEpoch: disk.currentEpoch }
-        : { lastZxid, acceptedEpoch, currentEpoch };
-      return [{ type, ...payload } as EventObject];
-    }
+    case "RECOVERED":
+      if (acceptedEpoch === 0 && lastZxid === 0) return [recoveredFrom(variant.disk)];
+      return [{ type, lastZxid, acceptedEpoch, currentEpoch } as EventObject];
+    case "TREE_DIFFERS":
+      return others.length < 2 ? [] : [{ type, zxid: lastZxid } as EventObject];
+    case "EPOCH_OVERTAKEN":
+      return [{ type, epoch: newEpoch + 1 } as EventObject];
     case "STORAGE_FAILED":
       return [{ type, code: "EIO", message: "injected" } as EventObject];
     case "ACCEPTED_EPOCH_WRITTEN":
@@ -59,7 +66,10 @@ function payloads(type: string, context: PeerContext, variant: PeerVariant): rea
       return [{ type, upTo: lastZxid } as EventObject];
     case "ELECTED": {
       if (acceptedEpoch >= variant.disk.acceptedEpoch + NEW_EPOCHS) return [];
-      const leaders = variant.kind === "observer" ? others.slice(0, 1) : [...others.slice(-1), variant.self];
+      const leaders =
+        variant.kind === "observer" || currentEpoch === NO_EPOCH
+          ? others.slice(0, 1)
+          : [...others.slice(-1), variant.self];
       return leaders.map((leader) => ({ type, leader }) as EventObject);
     }
     case "LEADER_LOST":
@@ -74,7 +84,7 @@ function payloads(type: string, context: PeerContext, variant: PeerVariant): rea
         .filter((epoch) => epoch >= 0)
         .map((epoch) => ({ type, epoch }) as EventObject);
     case "DIFF":
-      return [{ type, zxid: lastZxid } as EventObject];
+      return lastZxid === NO_ZXID ? [] : [{ type, zxid: lastZxid } as EventObject];
     case "TRUNC":
       return mayTruncate(context, variant) ? [{ type, zxid: truncationOf(context) } as EventObject] : [];
     case "NEWLEADER":

@@ -1,5 +1,6 @@
 /** Contents of disks with which servers start. */
-import { type Epoch, makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { PeerEvent } from "../../../../spec/peer/setup.ts";
+import { type Epoch, makeZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
 import { Random } from "../../../../src/testing/random.ts";
 import { createTxn, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
@@ -9,13 +10,24 @@ export interface DiskContent {
   readonly txns: number;
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;
+  /** A bit of the log is flipped. */
+  readonly damaged?: true;
 }
 
 /** A new directory, as reported by RECOVERED. */
 export const EMPTY: DiskContent = { txns: 0, acceptedEpoch: 0 as Epoch, currentEpoch: 0 as Epoch };
 export const USED: DiskContent = { txns: 3, acceptedEpoch: 2 as Epoch, currentEpoch: 1 as Epoch };
 
+export const DAMAGED: DiskContent = { ...USED, damaged: true };
+
 export const lastZxidOf = ({ txns }: DiskContent): Zxid => (txns === 0 ? (0 as Zxid) : makeZxid(1, txns));
+
+/** The first RECOVERED of a server with this disk. */
+export function recoveredFrom(disk: DiskContent): Extract<PeerEvent, { type: "RECOVERED" }> {
+  const { acceptedEpoch, currentEpoch, damaged } = disk;
+  if (damaged) return { type: "RECOVERED", lastZxid: NO_ZXID, acceptedEpoch, currentEpoch: NO_EPOCH, damaged };
+  return { type: "RECOVERED", lastZxid: lastZxidOf(disk), acceptedEpoch, currentEpoch };
+}
 
 const made = new Map<DiskContent, FakeDisk>();
 
@@ -28,7 +40,7 @@ export function diskWith(content: DiskContent): FakeDisk {
   return disk.clone(LOSES_UNSYNCED);
 }
 
-function writtenDisk({ txns, acceptedEpoch, currentEpoch }: DiskContent): FakeDisk {
+function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent): FakeDisk {
   const harness = StorageHarness.fresh();
   for (let counter = 1; counter <= txns; counter++) {
     const { zxid, entry, txn } = createTxn(makeZxid(1, counter));
@@ -39,5 +51,7 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch }: DiskContent): FakeDi
   harness.storage.writeEpoch("acceptedEpoch", acceptedEpoch);
   harness.storage.writeEpoch("currentEpoch", currentEpoch);
   harness.settle();
+  for (const [name, bytes] of damaged ? harness.disk.files("log") : [])
+    harness.disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));
   return harness.disk;
 }

@@ -99,6 +99,7 @@ export class PeerRig extends RecordingRig {
       case "RECOVERED":
       case "SETTLED":
       case "LOG_TRUNCATED":
+        if (event.type === "LOG_TRUNCATED" && world.server.storage.damage !== null) return "no TRUNC is under way";
         // All other pending disk operations are answered first.
         this.#aside = new Set(DISK_ANSWERS);
         return this.#answerUntil(event.type, () => true);
@@ -115,6 +116,11 @@ export class PeerRig extends RecordingRig {
         return this.#appendLog(context);
       case "ELECTED":
         return this.#elect(event.leader);
+      case "TREE_DIFFERS":
+      case "EPOCH_OVERTAKEN":
+        // model-tests/simulator/repair.test.ts causes them with heartbeats.
+        world.act(() => world.server.member.peer.send(event));
+        return null;
       case "LEADER_MISSED":
         world.clock.nowMs += TICK_MS;
         world.input({ type: "TIMER", id: "tick" });
@@ -156,7 +162,12 @@ export class PeerRig extends RecordingRig {
     const { self, standalone } = this.#variant;
     switch (effect.type) {
       case "storage.recover":
+      case "storage.repair":
         return [`recovery start null`];
+      case "storage.distrust":
+        this.#learner.takeUncommitted();
+        this.#leader.takeUncommitted();
+        return [];
       case "acceptedEpoch.write":
       case "currentEpoch.write":
         this.#epochWanted = effect["epoch"] as number;
@@ -222,7 +233,7 @@ export class PeerRig extends RecordingRig {
       return ["quorum unlisten"];
     }
     if (type === "RECOVERED" && !this.#variant.standalone)
-      return [`recovered ${this.#epochOnDisk("accepted")} ${this.#epochOnDisk("current")}`];
+      return [`recovered ${this.#epochOnDisk("accepted")} ${"damaged" in event ? -1 : this.#epochOnDisk("current")}`];
     return type === "ACCEPTED_EPOCH_WRITTEN" || type === "CURRENT_EPOCH_WRITTEN" ? [`epoch ${this.#epochWanted}`] : [];
   }
 

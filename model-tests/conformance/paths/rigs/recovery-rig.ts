@@ -2,9 +2,10 @@
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "../../../../src/common/io/disk-io.ts";
+import { filesOf } from "../../../../src/server/persistence/epoch-files.ts";
 import { logHeader } from "../../../../src/server/persistence/log/log-format.ts";
 import { Storage } from "../../../../src/server/persistence/storage.ts";
-import type { StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
+import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
 import { SMALL_STORAGE, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
@@ -14,14 +15,19 @@ export interface DiskStory {
   /** snapshot.3: valid, truncated, damaged, or missing. */
   readonly newest: "good" | "short" | "changed" | "none";
   readonly oldest: "good" | "none";
-  /** log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns, or missing. */
-  readonly logs: "whole" | "torn" | "changed" | "empty" | "none";
-  readonly epochs: "good" | "none" | "nonsense" | "leftover";
+  /** log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns, missing, or without a committed txn 6. */
+  readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short";
+  readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
   readonly truncateTo: Zxid | null;
   readonly epochFiles: boolean;
   readonly autoCreate: boolean;
   readonly trustEmptySnapshot: boolean;
+  /** Whether other servers can replace damaged files, and whether they are set aside because the tree is wrong. */
+  readonly repair: "impossible" | "possible" | "now";
 }
+
+/** The tree differed after this txn. */
+export const DISTRUSTED = 5 as Zxid;
 
 let whole: FakeDisk | undefined;
 
@@ -46,7 +52,13 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
   if (logs === "changed") disk.put("log", "log.4", flipped(last, 40));
   if (logs === "none" || logs === "empty") for (const file of ["log.1", "log.4"]) disk.remove("log", file);
   if (logs === "empty") disk.put("log", "log.1", logHeader());
-  if (epochs === "none") for (const kind of ["acceptedEpoch", "currentEpoch"]) disk.remove("snap", kind);
+  const promises = ["acceptedEpoch", "acceptedEpoch.copy"];
+  if (epochs === "none") for (const kind of [...promises, "currentEpoch"]) disk.remove("snap", kind);
+  if (epochs === "forgotten") for (const kind of promises) disk.put("snap", kind, Buffer.from("one"));
+  if (epochs === "ahead") disk.put("snap", "currentEpoch", Buffer.from("4"));
+  if (epochs === "repair") disk.put("snap", "currentEpoch", Buffer.from("-1\nrepair\n"));
+  if (logs === "short")
+    disk.put("snap", "lastCommitted", Buffer.from(`${"6".padStart(16, "0")} ${"6".padStart(16, "0")}\n`));
   if (epochs === "nonsense") disk.put("snap", "currentEpoch", Buffer.from("one"));
   if (epochs === "leftover") disk.put("snap", "currentEpoch.tmp", Buffer.from("0"));
   return disk;
@@ -64,6 +76,7 @@ export class RecoveryRig extends RecordingRig {
   readonly #disk: FakeDisk;
   readonly #storage: Storage;
   readonly #underWay: DiskEffect[] = [];
+  readonly #setAside: string[] = [];
   #answer: DiskInput | null = null;
 
   constructor(story: DiskStory) {
@@ -81,11 +94,15 @@ export class RecoveryRig extends RecordingRig {
       report: () => {},
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
+      mayRepair: () => story.repair !== "impossible",
       stepped: (_chart, _from, event, to) => {
         if (event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
       },
     });
-    if (truncateTo === null) this.#storage.recover();
+    if (story.repair === "now") {
+      this.#storage.distrust(DISTRUSTED);
+      this.#storage.repair();
+    } else if (truncateTo === null) this.#storage.recover();
     else this.#storage.truncate(truncateTo);
   }
 
@@ -135,12 +152,22 @@ export class RecoveryRig extends RecordingRig {
   #asked(effect: DiskEffect): void {
     this.#underWay.push(effect);
     if (effect.type === "disk.truncate") this.outputs.push(`cut truncate ${effect.file} ${effect.length}`);
-    // Before an epoch is written, the remains of an earlier write are removed.
-    if (effect.type === "disk.remove") this.outputs.push(`removed ${effect.file}`);
+    if (effect.type === "disk.rename" && effect.to.startsWith("damaged-")) this.#setAside.push(effect.from);
+    // Before an epoch is written, the remains of an earlier write are removed; in a repair, only after another write.
+    const revokes = this.#story.repair === "now" && !this.#isSetAside;
+    if (effect.type === "disk.remove" && !revokes) this.outputs.push(`removed ${effect.file}`);
+  }
+
+  get #isSetAside(): boolean {
+    const left = [...this.#disk.files("log").keys(), ...this.#disk.files("snap").keys()];
+    return !left.some((name) => /^(log\.|snapshot\.|lastCommitted)/.test(name));
   }
 
   #told(fact: StorageFact): void {
     if (fact.type === "RECOVERED") {
+      const { repair } = this.#story;
+      if (repair === "now" ? !this.#isSetAside : this.#setAside.length > 0)
+        this.outputs.push(`aside ${this.#setAside}`);
       this.outputs.push(`fact RECOVERED ${fact.lastZxid} ${fact.currentEpoch} ${fact.acceptedEpoch}`);
     } else if (fact.type === "STORAGE_FAILED") this.outputs.push(`fact STORAGE_FAILED ${fact.code} ${fact.file}`);
   }
@@ -158,7 +185,8 @@ export class RecoveryRig extends RecordingRig {
         return kind === "truncateLog" ? [`cut truncate ${file} ${length}`] : [`removed ${file}`];
       }
       case "recovery.writeEpoch":
-        return [`removed ${effect["kind"]}.tmp`];
+        return filesOf(effect["kind"] as EpochKind).map((file) => `removed ${file}.tmp`);
+
       default:
         return [];
     }

@@ -15,6 +15,7 @@ const HEARTBEAT: Heartbeat = {
   seesVacancy: false,
   isElectable: false,
   hearsUs: true,
+  acceptedEpoch: 9 as Epoch,
   agreed: 7 as Zxid,
   dissent: { zxid: 8 as Zxid, digest: -(2n ** 62n) - 1n },
   beatMs: 100,

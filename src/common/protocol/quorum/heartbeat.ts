@@ -17,6 +17,7 @@ export interface Heartbeat extends Status, Comparison {
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. */
   readonly beatMs: number;
+  readonly acceptedEpoch: Epoch;
 }
 
 const FLAGS = ["isLooking", "isEstablished", "isFit", "seesVacancy", "isElectable", "hearsUs"] as const;
@@ -33,6 +34,7 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.long(heartbeat.leader ?? -1);
   writer.long(heartbeat.currentEpoch);
   writer.long(heartbeat.zxid);
+  writer.long(heartbeat.acceptedEpoch);
   writer.long(heartbeat.agreed);
   writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
   writer.int64(heartbeat.dissent?.digest ?? 0n);
@@ -45,6 +47,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   if (disk === undefined || beatMs < 1)
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
   const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
+  const acceptedEpoch = reader.long() as Epoch;
   const [agreed, differed, digest] = [reader.long() as Zxid, reader.long() as Zxid, reader.int64()];
   const flags = Object.fromEntries(FLAGS.map((flag, bit) => [flag, (bits & (1 << bit)) !== 0]));
   return {
@@ -54,6 +57,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     leader: leader < 0 ? null : leader,
     currentEpoch,
     zxid,
+    acceptedEpoch,
     agreed,
     dissent: differed < 0 ? null : { zxid: differed, digest },
   };

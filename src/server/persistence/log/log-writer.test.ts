@@ -189,10 +189,13 @@ describe("a disk that fails", () => {
   test("while writing an epoch fails the storage, because the promise is not on the disk", () => {
     for (const [epoch, fails, file] of [
       [4, "disk.write", "acceptedEpoch"],
+      [4, "disk.write", "acceptedEpoch.copy"],
       [10, "disk.rename", "acceptedEpoch.tmp"],
+      [10, "disk.rename", "acceptedEpoch.copy.tmp"],
     ] as const) {
       const server = StorageHarness.fresh();
-      server.disk.fault = (effect) => (effect.type === fails ? { code: "EIO" } : null);
+      server.disk.fault = (effect) =>
+        effect.type === fails && Object.values(effect).includes(file) ? { code: "EIO" } : null;
       server.storage.writeEpoch("acceptedEpoch", epoch as never);
       server.settle();
       expect(server.failure).toBe(`EIO snap/${file} 0`);

@@ -97,7 +97,7 @@ describe("a snapshot", () => {
     server.takeSnapshot();
     server.disk.fault = null;
     expect(server.failure).toBeUndefined();
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
     server.logDurably(6, 7);
     server.takeSnapshot();
     expect(server.names("snap")).toContain("snapshot.7");
@@ -111,7 +111,7 @@ describe("a snapshot", () => {
     server.database.clear();
     server.settle();
     expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
   });
 });
 
@@ -148,7 +148,13 @@ describe("after a leader's SNAP", () => {
       return null;
     };
     server.settle();
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "currentEpoch", "snapshot.0", "snapshot.32"]);
+    expect(server.names("snap")).toEqual([
+      "acceptedEpoch",
+      "acceptedEpoch.copy",
+      "currentEpoch",
+      "snapshot.0",
+      "snapshot.32",
+    ]);
     server.logDurably(51, 52);
     const again = server.restarted();
     expect(again.replayed).toEqual([51, 52]);

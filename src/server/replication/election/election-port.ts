@@ -1,6 +1,4 @@
 /** This server's election port: manages channels over its sockets, and checks notifications before they count. */
-import type { Comparison } from "../../../../spec/suspicion/divergence.ts";
-import type { Status } from "../../../../spec/suspicion/outlook.ts";
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
@@ -99,7 +97,7 @@ export class ElectionPort implements RoleNotifications {
     this.#release();
   }
 
-  tell(peer: ServerId, status: Status & Comparison): void {
+  tell(peer: ServerId, status: Omit<Heartbeat, "hearsUs" | "beatMs">): void {
     this.channels.beat(peer, { ...status, hearsUs: this.reaches(peer), beatMs: this.#options.beatMs });
   }
 

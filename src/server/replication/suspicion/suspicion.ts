@@ -26,8 +26,9 @@ import type { ElectionRole } from "../election/election-role.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
+import { implausibleAcceptedEpoch } from "../plausibility-checks.ts";
 import type { Replica } from "../replica.ts";
-import { BEATS_OF_SILENCE } from "./contact.ts";
+import { BEATS_OF_SILENCE, type Contact } from "./contact.ts";
 
 export interface SuspicionOptions {
   readonly config: ServerConfig;
@@ -52,6 +53,9 @@ const STALLED_AFTER_MS = 2500;
 /** Fewer than a full disk needs to count as stalled, so that followers whose disks are full too have said so by then. */
 const SLOW_AFTER_BEATS = 2;
 
+/** A leader that waits for followers no longer votes, so votes may never show a quorum for it. */
+const AWAITED_AFTER_BEATS = 2;
+const OVERTAKEN_AFTER_BEATS = 20;
 /** While a server restarts, it is often true for a moment that nobody can lead. That is no reason for an alarm. */
 const CONSTRAINED_AFTER_BEATS = 20;
 
@@ -80,6 +84,7 @@ export class Suspicion {
   #undecidedBeats = 0;
   /** When each link was last heard, as of the last beat. */
   readonly #heardMs = new WeakMap<PacketLink, number>();
+  #overtakenBeats = 0;
   #lastVerdict = "NO_LEADER";
 
   constructor(options: SuspicionOptions) {
@@ -111,6 +116,7 @@ export class Suspicion {
     this.#lastVerdict = verdict.type;
     if (isNews) this.chart.send(verdict);
     this.#compareTrees();
+    this.#compareEpochs();
     this.tell(port.contacts.keys());
   }
 
@@ -124,18 +130,47 @@ export class Suspicion {
     if (zxid !== null) member.peer.send({ type: "TREE_DIFFERS", zxid });
   }
 
+  /**
+   * A server can have accepted an epoch that nobody has established, or a flipped bit can say so. A leader that fails,
+   * because others have really gone on to that epoch, is replaced before this counts.
+   */
+  #compareEpochs(): void {
+    const { member, port, report } = this.#options;
+    const own = member.peer.context.acceptedEpoch;
+    const isAhead = ({ isSilent, latest }: Contact): boolean =>
+      !isSilent &&
+      latest?.hearsUs === true &&
+      latest.acceptedEpoch > own &&
+      implausibleAcceptedEpoch(latest.acceptedEpoch, own, true) === null;
+    const works = member.peer.matches("leading.broadcast") && this.chart.matches("leader.trusting");
+    const ahead = works ? [...port.contacts].find(([, contact]) => isAhead(contact)) : undefined;
+    this.#overtakenBeats = ahead === undefined ? 0 : this.#overtakenBeats + 1;
+    if (ahead === undefined || this.#overtakenBeats < OVERTAKEN_AFTER_BEATS) return;
+    const [server, epoch] = [ahead[0], ahead[1].latest!.acceptedEpoch];
+    const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
+    report({ level: "warn", message, data: { server, epoch } });
+    member.peer.send({ type: "EPOCH_OVERTAKEN", epoch });
+  }
+
   /** Sends a heartbeat to these servers. */
   tell(peers: Iterable<ServerId>): void {
-    const status = { ...statusOf(this.#outlook()), ...this.#options.replica.comparison };
-    for (const id of peers) this.#options.port.tell(id, status);
+    const { member, port, replica } = this.#options;
+    const { acceptedEpoch } = member.peer.context;
+    const status = { ...statusOf(this.#outlook()), ...replica.comparison, acceptedEpoch };
+    for (const id of peers) port.tell(id, status);
   }
 
   /** Votes come first, because Apache's servers take part in them. They need less time than a silence. */
   #afterVotes(verdict: Verdict): Verdict {
     const isAboutElection = verdict.type === "LEADER_APPOINTED" || verdict.type === "HISTORY_ELSEWHERE";
     this.#undecidedBeats = isAboutElection ? this.#undecidedBeats + 1 : 0;
-    const patience = verdict.type === "HISTORY_ELSEWHERE" ? CONSTRAINED_AFTER_BEATS : BEATS_OF_SILENCE;
-    return isAboutElection && this.#undecidedBeats < patience ? { type: "NO_LEADER" } : verdict;
+    return isAboutElection && this.#undecidedBeats < this.#patienceFor(verdict) ? { type: "NO_LEADER" } : verdict;
+  }
+
+  #patienceFor(verdict: Verdict): number {
+    if (verdict.type !== "LEADER_APPOINTED") return CONSTRAINED_AFTER_BEATS;
+    const isAwaited = this.#options.port.contacts.get(verdict.vote.leader)?.latest?.isEstablished === false;
+    return isAwaited ? AWAITED_AFTER_BEATS : BEATS_OF_SILENCE;
   }
 
   #watchDisk(): void {

@@ -1,0 +1,306 @@
+/** Damaged files and wrong trees (decision 14). `npm run simulate -- --focus bit-rot` combines damage with other faults. */
+import { describe, expect, test } from "vitest";
+import type { DiskArea } from "../../src/common/io/disk-io.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import { healthOf } from "../../src/server/admin/health.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { fingerprint, setDataTxn } from "../../src/testing/support/storage-harness.ts";
+import { checkTraces } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
+import { World, type WorldOptions } from "./world.ts";
+
+async function written(options: Partial<WorldOptions> = {}, count = 12) {
+  const world = new World({ seed: 1, servers: 3, config: "preAllocSize=4", ...options });
+  world.start();
+  await allServe(world);
+  const paths = await write(world, count);
+  const leader = world.leader() ?? world.server(1);
+  return { world, leader, followers: world.servers.filter((it) => it !== leader), paths };
+}
+
+async function write(world: World, count: number, servers?: string): Promise<string[]> {
+  const zk = world.client(servers === undefined ? {} : { servers });
+  const paths: string[] = [];
+  while (paths.length < count) paths.push(await world.get(zk.create("/n", "data", { sequential: true })));
+  await world.get(zk.close());
+  await world.run(20);
+  return paths;
+}
+
+async function allServe(world: World, withinMs = 2000): Promise<void> {
+  const isDone = await world.until(() => world.serving().length === world.servers.length, withinMs);
+  expect(isDone, world.complaints().join("\n")).toBe(true);
+}
+
+async function expectKept(world: World, paths: readonly string[]): Promise<void> {
+  for (const { name } of world.serving()) {
+    const zk = world.client({ servers: `${name}:2181` });
+    for (const path of paths) expect(String((await world.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
+    await world.get(zk.close());
+  }
+  await world.run(50);
+  expect(new Set(world.serving().map(({ server }) => fingerprint(server!.database))).size).toBeLessThanOrEqual(1);
+}
+
+const codes = ({ reports }: SimServer): unknown[] => reports.map(({ data }) => data?.["code"]);
+const filesOf = ({ disk }: SimServer) => new Map([...disk.files("log"), ...disk.files("snap")]);
+const historyOf = (server: SimServer) => [...filesOf(server)].filter(([name]) => /^(log|snapshot)\./.test(name));
+
+function change({ disk }: SimServer, prefix: string, how: (bytes: Buffer, end: number) => Buffer): void {
+  const area: DiskArea = prefix === "log." ? "log" : "snap";
+  const [name, content] = [...disk.files(area)].findLast(
+    ([one]) => one === prefix || (prefix.endsWith(".") && one.startsWith(prefix)),
+  )!;
+  disk.put(area, name, how(Buffer.from(content), content.findLastIndex((byte) => byte !== 0) + 1));
+}
+
+const flipped = (bytes: Buffer, at: number): Buffer => bytes.fill(bytes[at]! ^ 4, at, at + 1);
+const flip = (prefix: string) => (server: SimServer) =>
+  change(server, prefix, (bytes, end) => flipped(bytes, end >> 1));
+const put = (file: string, text: string) => (server: SimServer) => server.disk.put("snap", file, Buffer.from(text));
+
+const DAMAGES = {
+  "a bit in the middle of the log": flip("log."),
+  "a bit in the last record": (server) => change(server, "log.", (bytes, end) => flipped(bytes, end - 9)),
+  "a bit in the log's header": (server) => change(server, "log.", (bytes) => flipped(bytes, 1)),
+  "a last record that looks torn": (server) => change(server, "log.", (bytes, end) => bytes.fill(0, end - 20)),
+  "half of the log cut off": (server) => change(server, "log.", (bytes, end) => bytes.subarray(0, end >> 1)),
+  "a removed log": ({ disk }) => [...disk.files("log").keys()].forEach((name) => void disk.remove("log", name)),
+  "a bit in the only snapshot": flip("snapshot."),
+  "a removed snapshot": ({ disk }) => disk.remove("snap", "snapshot.0"),
+  "an empty currentEpoch": put("currentEpoch", ""),
+  "a currentEpoch that is too high": put("currentEpoch", "9"),
+  "a sector that cannot be read": ({ disk }) => {
+    disk.fault = (effect) => {
+      if (effect.type === "disk.rename" && effect.area === "log") disk.fault = null;
+      return effect.type === "disk.read" && effect.area === "log" ? { code: "EIO" } : null;
+    };
+  },
+} satisfies Record<string, (server: SimServer) => void>;
+
+describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
+  test("is repaired within a second, under the same leader, and no file is deleted", async () => {
+    const { world, leader, followers, paths } = await written({ observers: 1 });
+    for (const victim of [followers[0]!, followers[2]!]) {
+      victim.crash(false);
+      damage(victim);
+      const before = historyOf(victim);
+      victim.start();
+      await allServe(world, 1000);
+      expect(codes(victim)).toEqual(expect.arrayContaining(["DAMAGED", "SET_ASIDE"]));
+      const aside = [...filesOf(victim)].map(([name, bytes]) => [name.replace(/^damaged-[^-]+-/, "aside "), bytes]);
+      expect(aside).toEqual(expect.arrayContaining(before.map(([name, bytes]) => [`aside ${name}`, bytes])));
+      expect(victim.server?.view.damage()).toBeNull();
+    }
+    expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
+    leader.crash(false);
+    followers[0]!.crash(true);
+    followers[0]!.start();
+    expect(await world.until(() => world.serving().length === 3, 5000)).toBe(true);
+    await expectKept(world, paths);
+    expect(followers[0]!.server?.counters.repairs).toBe(0);
+    expect(world.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);
+  });
+
+  test("does not let a server that lags behind win, while the only intact copy is away", async () => {
+    const { world, leader, followers } = await written();
+    const [victim, lagging] = followers as [SimServer, SimServer];
+    lagging.crash(false);
+    const paths = await write(world, 30, `${leader.name}:2181`);
+    for (const server of [leader, victim]) server.crash(false);
+    damage(victim);
+    const before = filesOf(victim);
+    for (const server of [victim, lagging]) server.start();
+    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    expect(filesOf(victim)).toEqual(before);
+    expect(healthOf(victim.server!.view).ready.why).toContain("no vote until a quorum of intact servers");
+    expect(victim.reports.find(({ level }) => level === "error")?.message).toMatch(/up to at least 0x10000002[a-f]/);
+    leader.start();
+    await allServe(world, 5000);
+    await expectKept(world, paths);
+  });
+
+  test("on a majority gives no service, and changes no file", async () => {
+    const { world, followers } = await written();
+    for (const server of world.servers) server.crash(false);
+    followers.forEach(damage);
+    const before = followers.map(filesOf);
+    world.start();
+    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    expect(followers.map(filesOf)).toEqual(before);
+  });
+});
+
+test("a power failure at any moment of a repair gives the server no vote before it has the history", async () => {
+  const phases = new Set<string>();
+  for (let ms = 0; ms < 60; ms += 0.5) {
+    const { world, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
+    const [victim, lagging] = followers as [SimServer, SimServer];
+    victim.crash(false);
+    flip("log.")(victim);
+    victim.start();
+    await world.run(ms);
+    phases.add(victim.server!.member.peer.state.split(".", 2).join("."));
+    const last = leader.server!.database.lastProcessedZxid;
+    victim.crash(true);
+    for (const other of [leader, lagging]) other.pause();
+    victim.start();
+    await world.run(100);
+    const { currentEpoch, lastZxid, acceptedEpoch } = victim.server!.member.peer.context;
+    expect(currentEpoch === -1 || lastZxid === last, `after ${ms} ms`).toBe(true);
+    expect(acceptedEpoch).toBe(1);
+    for (const other of [leader, lagging]) other.resume();
+    await allServe(world, 5000);
+  }
+  expect([...phases]).toEqual(
+    expect.arrayContaining(["repairing", "following.synchronization", "following.broadcast"]),
+  );
+});
+
+test.for(["acceptedEpoch", "acceptedEpoch.copy"])("a damaged %s is restored from its twin", async (file) => {
+  const { world, followers } = await written();
+  const victim = followers[0]!;
+  for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
+    victim.crash(false);
+    damage(victim);
+    victim.start();
+    await allServe(world);
+    expect(String(filesOf(victim).get(file))).toBe("1");
+  }
+  expect([...filesOf(victim)].filter(([name]) => name.startsWith("damaged-")).map(([, it]) => String(it))).toEqual([
+    "x",
+  ]);
+  expect(world.complaints()).toEqual([]);
+});
+
+test.for([1, 4])("server %i joins a new epoch if its acceptedEpoch has become too high", async (id) => {
+  const recorder = new TraceRecorder();
+  const { world, paths } = await written({ observers: 1, traced: recorder.traced });
+  world.server(id).crash(false);
+  put("acceptedEpoch", "57")(world.server(id));
+  world.server(id).start();
+  await allServe(world, 4000);
+  await expectKept(world, paths);
+  expect(world.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test.for([
+  ["has lost both files with its promise", 3, ["acceptedEpoch", "acceptedEpoch.copy"]],
+  ["is one of two", 2, []],
+  ["is standalone", 1, []],
+] as const)("a damaged server that %s stops, and names the file", async ([, servers, removed]) => {
+  const { world } = await written({ servers });
+  const victim = world.server(1);
+  victim.crash(false);
+  flip("log.")(victim);
+  for (const file of removed) victim.disk.remove("snap", file);
+  const before = filesOf(victim);
+  victim.start();
+  await world.run(1000);
+  expect(victim.running).toBe(false);
+  expect(victim.reports.at(-1)?.message).toMatch(/CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/);
+  expect(filesOf(victim)).toEqual(before);
+});
+
+test("the traces of a repair follow the charts", async () => {
+  const recorder = new TraceRecorder();
+  const { world, followers } = await written({ traced: recorder.traced });
+  corrupt(followers[0]!, "/n0000000003");
+  await write(world, 1);
+  await world.run(1000);
+  expect(followers[0]!.server?.counters.repairs).toBe(1);
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test("a leader does not send a learner a log whose damage hides the end of an epoch", async () => {
+  const { world, leader, followers } = await written({ config: "preAllocSize=4\ncommitLogCount=1" });
+  const [lagging, other] = followers as [SimServer, SimServer];
+  lagging.crash(false);
+  const paths = await write(world, 40, `${leader.name}:2181`);
+  for (const server of [leader, other]) server.crash(false);
+  for (const server of [leader, other]) server.start();
+  await world.until(() => world.serving().length === 2, 5000);
+  await write(world, 3, `${leader.name}:2181`);
+  const { disk } = world.leader()!;
+  const [name, bytes] = [...disk.files("log")][0]!;
+  disk.put("log", name, flipped(Buffer.from(bytes), bytes.length - 200));
+  lagging.start();
+  await allServe(world);
+  await expectKept(world, paths);
+  expect(world.complaints()).toEqual([]);
+});
+
+/** As a bug or a fault of the memory might. */
+function corrupt({ server }: SimServer, path: string, data = "wrong"): void {
+  const { database } = server!;
+  const before = database.lastProcessedZxid;
+  const { body, ...header } = setDataTxn(before, 0).txn;
+  database.apply({ ...header, body: { ...body, path, data: Buffer.from(data) } } as Txn);
+}
+
+describe("a tree that differs", () => {
+  test.for([
+    ["a follower", 3, ({ followers }) => followers[0]!],
+    ["the leader", 3, ({ leader }) => leader],
+    ["the leader of five", 5, ({ leader }) => leader],
+    ["an observer", 3, ({ world }) => world.server(4)],
+  ] satisfies [string, number, (it: Awaited<ReturnType<typeof written>>) => SimServer][])(
+    "is given up by %s, and by nobody else",
+    async ([, servers, choose]) => {
+      const ensemble = await written({ servers, observers: 1 });
+      const { world, paths } = ensemble;
+      const victim = choose(ensemble);
+      corrupt(victim, paths[3]!);
+      const zk = world.client();
+      await world.get(zk.exists("/"));
+      expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+      await allServe(world);
+      await expectKept(world, paths);
+      expect(world.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([victim]);
+    },
+  );
+
+  test("is only reported if no quorum agrees with each other", async () => {
+    const { world, followers, paths } = await written();
+    for (const follower of followers) corrupt(follower, paths[3]!, follower.name);
+    await write(world, 3);
+    await world.run(2000);
+    expect(world.servers.map(({ server }) => server?.counters.repairs)).toEqual([0, 0, 0]);
+    expect(world.complaints().filter((line) => line.includes("digest mismatch"))).toHaveLength(2);
+  });
+});
+
+describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
+  test.for([
+    ["the log that is being written", flip("log.")],
+    ["the end of that log", DAMAGES["a last record that looks torn"]],
+    ["the snapshot", flip("snapshot.")],
+    ...(servers === 1
+      ? []
+      : [["currentEpoch", put("currentEpoch", "")] as const, ["acceptedEpoch", put("acceptedEpoch", "3")] as const]),
+  ] as const)("finds damage to %s once, and the server then starts from its own files", async ([, damage]) => {
+    const { world, paths } = await written({ servers });
+    const victim = world.server(1);
+    damage(victim);
+    await world.run(55_000);
+    expect(victim.server?.counters).toMatchObject({ scrubFindings: 1, elections: servers === 1 ? 0 : 1 });
+    expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
+    for (const server of world.servers) server.crash(true);
+    world.start();
+    await allServe(world);
+    await expectKept(world, paths);
+    expect(codes(victim)).not.toContain("DAMAGED");
+  });
+
+  test("finds nothing in whole files, while snapshots are taken and purged", async () => {
+    const { world } = await written({ servers, tickTimeMs: 100, config: "preAllocSize=4\nsnapCount=20" });
+    for (let round = 0; round < 30; round++) {
+      await write(world, 15);
+      await world.run(150);
+      world.server(1).server?.storage.purge();
+    }
+    expect(world.server(1).server?.counters.scrubRounds).toBeGreaterThan(1);
+    expect(world.complaints()).toEqual([]);
+  });
+});
