@@ -43,7 +43,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     parts: { Disk: ForgottenPromise },
     bounds: DAMAGE,
     killer: "I3 LeaderLogCompleteness",
-    depth: 99,
+    depth: 27,
     only: true,
   },
   {
@@ -52,7 +52,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     parts: { Disk: ForgottenPromise },
     bounds: DAMAGE,
     killer: "R2 PromisesOutliveDamage",
-    depth: 2,
+    depth: 3,
   },
   {
     name: "a repair does not revoke the vote",
