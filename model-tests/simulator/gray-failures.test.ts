@@ -58,8 +58,9 @@ describe.for([3, 5])("of %i servers", (servers) => {
       1000,
       (world, leader) => world.servers.forEach((it) => void world.network.cut(leader.name, it.name)),
     ],
+    // 2.5 s until it counts as stalled, up to five beats, the finalize wait for its vote, and the synchronization.
     "has a disk that hangs": [
-      3200,
+      2500 + 500 + 200 + 50,
       (_, leader) => {
         leader.isDiskStalled = true;
       },

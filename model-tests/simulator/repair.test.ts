@@ -231,6 +231,22 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
   expect(world.complaints()).toEqual([]);
 });
 
+test("a log that ends inside a record and lacks the end of its epoch is damaged, although no zxid shows a gap", async () => {
+  const { world, paths } = await written({}, 30);
+  for (const server of world.servers) server.crash(false);
+  world.start();
+  await allServe(world);
+  await write(world, 2);
+  const victim = world.server(1);
+  victim.crash(false);
+  const [name, bytes] = [...victim.disk.files("log")][0]!;
+  victim.disk.put("log", name, bytes.subarray(0, bytes.length - 1000));
+  victim.start();
+  await allServe(world);
+  expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({ cause: "LOG_GAP" });
+  await expectKept(world, paths);
+});
+
 /** As a bug or a fault of the memory might. */
 function corrupt({ server }: SimServer, path: string, data = "wrong"): void {
   const { database } = server!;
@@ -283,7 +299,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
     const { world, paths } = await written({ servers });
     const victim = world.server(1);
     damage(victim);
-    await world.run(55_000);
+    await world.run(70_000);
     expect(victim.server?.counters).toMatchObject({ scrubFindings: 1, elections: servers === 1 ? 0 : 1 });
     expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
     for (const server of world.servers) server.crash(true);

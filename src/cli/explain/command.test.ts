@@ -101,3 +101,16 @@ test("a hanging disk and an election by heartbeats are told", async () => {
   for (const text of ["The disk of server 1 hangs.", "only server 1 reaches a quorum", "took server 2 for its leader"])
     expect(out).toContain(text);
 });
+
+test("damage and its repair are told", async () => {
+  const lines = [
+    "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
+    "ERROR log/log.1 is damaged at offset 16. code=DAMAGED cause=CORRUPT_RECORD file=log/log.1 offset=16",
+    "WARN  The damaged history is set aside. code=SET_ASIDE files=2",
+    "ERROR The checksum of snap/snapshot.0 does not match. code=SCRUB_FOUND_DAMAGE cause=BAD_SNAPSHOT",
+    "ERROR After txn 0x5, the digest differs. code=DAMAGED cause=TREE_DIFFERS file=snap offset=0",
+  ];
+  await explainCommand([file("rot", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join(""))]);
+  for (const words of ["files of server 1 are damaged", "has set its files aside", "from memory", "differs from that"])
+    expect(out).toContain(words);
+});

@@ -69,6 +69,7 @@ export class LogReplay {
   #tail: { file: LogFile; length: number } | null = null;
   /** The last incomplete record, until a digest shows that no txn is missing there. */
   #torn: { file: LogFile; length: number; last: Zxid } | null = null;
+  #lastDigest: Txn["digest"] = null;
   /** A file without a header. It is harmless only if nothing was written after it. */
   #headless: LogFile | null = null;
 
@@ -131,9 +132,10 @@ export class LogReplay {
     database.apply(txn);
     this.#last = zxid;
     this.#count += 1;
-    if (this.#torn !== null && txn.digest !== null && zxid >= this.#fuzzyUpTo) {
-      if (!database.agreesWith(txn.digest)) return this.#refuseTorn(this.#torn);
+    if (txn.digest !== null) {
+      if (this.#torn !== null && !database.agreesWith(txn.digest)) return this.#refuseTorn(this.#torn);
       this.#torn = null;
+      this.#lastDigest = txn.digest;
     }
     this.#checkDigest(txn);
     this.#options.replayed(txn, entry);
@@ -222,7 +224,10 @@ export class LogReplay {
       const message = `log/${file.name} ends inside a write at offset ${length}, after ${formatZxid(this.#last)}: ${lost} bytes that were never acknowledged.`;
       const data = { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: lost };
       this.#options.report({ level: "warn", message, data });
-      this.#torn = { file, length, last: this.#last };
+      // While the tree is fuzzy, a digest proves nothing.
+      const isExact =
+        this.#lastDigest === null ? this.#last >= this.#fuzzyUpTo : this.#options.database.agreesWith(this.#lastDigest);
+      if (isExact) this.#torn = { file, length, last: this.#last };
     }
     this.#tail = { file, length };
     next();

@@ -64,8 +64,9 @@ export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfi
   return suspectAfterMs === 0 || standalone ? tickTimeMs / 2 : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
 }
 
+const CONNECTING = ["following.discovery.connecting", "following.discovery.retrying"];
 /** The states in which a follower has had no answer from its leader yet. */
-const UNANSWERED = ["connecting", "retrying", "awaitingLeaderInfo"].map((state) => `following.discovery.${state}`);
+const UNANSWERED = [...CONNECTING, "following.discovery.awaitingLeaderInfo"];
 
 const FAILINGS: Readonly<Record<Failing, string>> = {
   silent: "it is silent",
@@ -109,6 +110,8 @@ export class Suspicion {
     if (!port.hasHeartbeats) return;
     port.beat(votersOf(member.quorum).filter((id) => id !== config.serverId));
     this.#watchLinks();
+    if (this.#hasElectedTheDead)
+      member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
     member.roles.leader?.pingLearners((sid) => port.contacts.has(sid));
     const verdict = this.#afterVotes(verdictOf(this.#outlook()));
     const isNews =
@@ -220,6 +223,15 @@ export class Suspicion {
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
       isLeaderSilent: learnsFrom === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
     };
+  }
+
+  /** The quorum port refuses connections, and the election connection has ended too. */
+  get #hasElectedTheDead(): boolean {
+    const { member, port } = this.#options;
+    const { leader, connectAttempts } = member.peer.context;
+    if (leader === null || connectAttempts === 0 || !CONNECTING.some((state) => member.peer.matches(state)))
+      return false;
+    return port.contacts.has(leader) && !port.channels.reaches(leader);
   }
 
   /** Votes can elect a server that never learns of it. Whoever waits for such a leader still has none. */
