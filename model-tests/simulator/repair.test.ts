@@ -70,6 +70,12 @@ const DAMAGES = {
   "a removed snapshot": ({ disk }) => disk.remove("snap", "snapshot.0"),
   "an empty currentEpoch": put("currentEpoch", ""),
   "a currentEpoch that is too high": put("currentEpoch", "9"),
+  "a currentEpoch that cannot be read": ({ disk }) => {
+    disk.fault = (effect) => {
+      if (effect.type === "disk.rename" && effect.to === "currentEpoch") disk.fault = null;
+      return effect.type === "disk.read" && effect.file === "currentEpoch" ? { code: "EIO" } : null;
+    };
+  },
   "a sector that cannot be read": ({ disk }) => {
     disk.fault = (effect) => {
       if (effect.type === "disk.rename" && effect.area === "log") disk.fault = null;
@@ -84,6 +90,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     for (const victim of [followers[0]!, followers[2]!]) {
       victim.crash(false);
       damage(victim);
+      victim.disk.put("snap", "snapshot-5.tmp", Buffer.alloc(9));
       const before = historyOf(victim);
       victim.start();
       await allServe(world, 1000);
@@ -91,6 +98,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
       const aside = [...filesOf(victim)].map(([name, bytes]) => [name.replace(/^damaged-[^-]+-/, "aside "), bytes]);
       expect(aside).toEqual(expect.arrayContaining(before.map(([name, bytes]) => [`aside ${name}`, bytes])));
       expect(victim.server?.view.damage()).toBeNull();
+      expect(filesOf(victim).has("snapshot-5.tmp")).toBe(false);
     }
     expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
     leader.crash(false);
@@ -121,13 +129,14 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   });
 
   test("on a majority gives no service, and changes no file", async () => {
-    const { world, followers } = await written();
+    const { world, leader, followers } = await written();
     for (const server of world.servers) server.crash(false);
     followers.forEach(damage);
     const before = followers.map(filesOf);
     world.start();
     expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
     expect(followers.map(filesOf)).toEqual(before);
+    expect(healthOf(leader.server!.view).ready.why).toContain("Without a history and a vote");
   });
 });
 
@@ -231,20 +240,36 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
   expect(world.complaints()).toEqual([]);
 });
 
-test("a log that ends inside a record and lacks the end of its epoch is damaged, although no zxid shows a gap", async () => {
-  const { world, paths } = await written({}, 30);
-  for (const server of world.servers) server.crash(false);
-  world.start();
-  await allServe(world);
-  await write(world, 2);
-  const victim = world.server(1);
-  victim.crash(false);
-  const [name, bytes] = [...victim.disk.files("log")][0]!;
-  victim.disk.put("log", name, bytes.subarray(0, bytes.length - 1000));
-  victim.start();
-  await allServe(world);
-  expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({ cause: "LOG_GAP" });
-  await expectKept(world, paths);
+test.for([
+  ["cut off", ({ disk }, name, bytes) => disk.put("log", name, bytes.subarray(0, bytes.length - 1000))],
+  ["removed", ({ disk }, name) => disk.remove("log", name)],
+] satisfies [string, (server: SimServer, name: string, bytes: Buffer) => void][])(
+  "a server whose log of an earlier epoch is %s does not lead, although no zxid shows a gap",
+  async ([, damage]) => {
+    const { world, paths } = await written({}, 30);
+    const restart = async (between = (): void => {}) => {
+      for (const server of world.servers) server.crash(false);
+      between();
+      world.start();
+      await allServe(world);
+    };
+    await restart();
+    await write(world, 2);
+    const victim = world.server(3);
+    await restart(() => damage(victim, ...[...victim.disk.files("log")][0]!));
+    expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({ cause: "LOG_GAP" });
+    await expectKept(world, paths);
+  },
+);
+
+test("a server that alone has the history of a later epoch does not make the leader step down", async () => {
+  const { world, leader, followers } = await written();
+  followers[0]!.crash(false);
+  for (const file of ["acceptedEpoch", "currentEpoch"]) put(file, "1001")(followers[0]!);
+  followers[0]!.start();
+  await world.run(2500);
+  expect(world.leader()).toBe(leader);
+  expect(codes(leader).filter((code) => code === "OTHER_HISTORY")).toHaveLength(1);
 });
 
 /** As a bug or a fault of the memory might. */
@@ -277,6 +302,20 @@ describe("a tree that differs", () => {
     },
   );
 
+  test("is not outvoted by a server that has copied the leader's", async () => {
+    const { world, leader, followers, paths } = await written();
+    const [right, copying] = followers as [SimServer, SimServer];
+    copying.crash(false);
+    flip("log.")(copying);
+    corrupt(leader, paths[3]!);
+    await write(world, 1, `${leader.name}:2181`);
+    copying.start();
+    await allServe(world);
+    await write(world, 1);
+    await world.run(1000);
+    expect(codes(right)).not.toContain("DAMAGED");
+  });
+
   test("is only reported if no quorum agrees with each other", async () => {
     const { world, followers, paths } = await written();
     for (const follower of followers) corrupt(follower, paths[3]!, follower.name);
@@ -292,6 +331,8 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
     ["the log that is being written", flip("log.")],
     ["the end of that log", DAMAGES["a last record that looks torn"]],
     ["the snapshot", flip("snapshot.")],
+    ["a snapshot that is removed", DAMAGES["a removed snapshot"]],
+    ["a log that is removed", DAMAGES["a removed log"]],
     ...(servers === 1
       ? []
       : [["currentEpoch", put("currentEpoch", "")] as const, ["acceptedEpoch", put("acceptedEpoch", "3")] as const]),

@@ -7,6 +7,8 @@ import { epochOf, type ServerId, type Zxid } from "../vocabulary.ts";
 
 /** What a server has found in its present role. */
 export interface Comparison {
+  /** The first txn whose digest it has compared. What came before, it may have copied from a wrong tree. */
+  readonly since: Zxid;
   /** The last txn after which its tree had the leader's digest; NO_ZXID if there is none. */
   readonly agreed: Zxid;
   /** The first txn after that one, if the digests differed then, and the digest of its own tree. */
@@ -36,6 +38,6 @@ export function divergenceOf(
 }
 
 /** The leader of a later epoch may have another tree. */
-function agreesAt({ agreed, dissent }: Comparison, zxid: Zxid): boolean {
-  return dissent === null && agreed >= zxid && epochOf(agreed) === epochOf(zxid);
+function agreesAt({ since, agreed, dissent }: Comparison, zxid: Zxid): boolean {
+  return dissent === null && since <= zxid && agreed >= zxid && epochOf(agreed) === epochOf(zxid);
 }

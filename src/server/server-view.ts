@@ -83,9 +83,9 @@ function viewOf(
     diskIsFull: () => server.storage.diskIsFull,
     damage: () => server.storage.damage,
     suspicion: () => {
-      const { chart, isDiskStalled } = member.suspicion;
+      const { chart, isDiskStalled, withoutHistory } = member.suspicion;
       const doubtsLeader = chart.matches("leader.doubting") || chart.matches("leader.deserting");
-      return { isDiskStalled, doubtsLeader, isConstrained: chart.matches("leader.constrained") };
+      return { isDiskStalled, doubtsLeader, withoutHistory, isConstrained: chart.matches("leader.constrained") };
     },
     charts: () => [
       { name: "peer", state: peer.state },

@@ -1,6 +1,7 @@
 /** Finds the first damaged or missing part of a history, which prevents a server from starting. */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { timeOfEntry } from "../../common/protocol/txn.ts";
+import { COMMIT_MARK_FILE, CommitMark } from "../../server/persistence/commit-mark.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
 import { follows, judgeTail, RecordScanner } from "../../server/persistence/log/log-format.ts";
 import { leapsOver } from "../../server/persistence/log/log-replay.ts";
@@ -31,6 +32,10 @@ export interface Damage {
  * incomplete last record
  */
 export async function findDamage(directory: DataDirectory): Promise<Damage | null> {
+  // A running server writes the mark after the log, so it is read before.
+  const committed = await new Promise<Zxid>((resolve) =>
+    new CommitMark(directory.disk).read(new Set([COMMIT_MARK_FILE]), resolve),
+  );
   const snapshots = await directory.snapshots();
   let after = NO_ZXID;
   const reasons: string[] = [];
@@ -63,6 +68,8 @@ export async function findDamage(directory: DataDirectory): Promise<Damage | nul
   }
   const unusable = snapshots.find(({ zxid }) => zxid > after);
   if (what === null && unusable !== undefined) what = `${unusable.name} is incomplete, and the logs end before it`;
+  if (what === null && after < committed)
+    what = `The log ends too early: lastCommitted says that it had the txn ${formatZxid(committed)}`;
   return what === null ? null : { after, what, behind: lost.found };
 }
 

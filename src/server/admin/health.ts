@@ -22,11 +22,13 @@ export function healthOf(view: ServerView): Health {
   // With a full disk, reads continue.
   const hangs = view.suspicion().isDiskStalled && !view.diskIsFull();
   const damage = view.damage();
+  const { withoutHistory } = view.suspicion();
   const why = [
     description === "" ? where : `${where}. ${description}`,
     ...(unreachable.length === 0 ? [] : [`Not connected to: server ${unreachable.join(", ")}.`]),
     ...(view.diskIsFull() ? ["Its disk is full: writes wait until there is room."] : []),
     ...(damage === null ? [] : [`It has no vote until a quorum of intact servers has repaired it: ${damage}`]),
+    ...(withoutHistory.length === 0 ? [] : [`Without a history and a vote: server ${withoutHistory.join(", ")}.`]),
     ...(hangs ? ["Its disk hangs."] : []),
   ].join(" ");
   return { live: { ok: !done, why }, ready: { ok: view.mode() !== null && !hangs, why } };

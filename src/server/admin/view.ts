@@ -35,7 +35,12 @@ export interface ServerView {
   /** What is wrong with this server's history, until it has been repaired (decision 14); otherwise null. */
   damage(): string | null;
   /** What the suspicion chart says (decision 13). A full disk stalls too. */
-  suspicion(): { readonly isDiskStalled: boolean; readonly doubtsLeader: boolean; readonly isConstrained: boolean };
+  suspicion(): {
+    readonly isDiskStalled: boolean;
+    readonly doubtsLeader: boolean;
+    readonly isConstrained: boolean;
+    readonly withoutHistory: readonly number[];
+  };
   /** The charts of the server itself, with their present states. */
   charts(): Iterable<{ readonly name: string; readonly state: string }>;
   /** Number of steps of all charts since the start, and the latest ones, oldest first. */

@@ -16,7 +16,7 @@ import type { EpochKind, StorageFailure } from "./storage-facts.ts";
 const MAX_FILE_BYTES = 16_384;
 export const ACCEPTED_COPY = "acceptedEpoch.copy";
 
-/** `epoch` is null if the file does not exist. Content that is not a number is reported as a failure. */
+/** `epoch` is null if the file does not exist. Content that cannot be read or is no number is a failure BAD_EPOCH_FILE. */
 export type EpochRead = (failure: StorageFailure | null, epoch: Epoch | null, note: string | null) => void;
 
 /** The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid content. */
@@ -85,6 +85,7 @@ export class EpochFiles {
     this.#contents.delete(file);
     if (!listed) return done(null, null, null);
     this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (failure, bytes) => {
+      if (failure?.code === "EIO") return done({ ...failure, code: "BAD_EPOCH_FILE" }, null, null);
       if (failure !== null) return done(failure, null, null);
       this.#contents.set(file, bytes);
       const epoch = parseEpoch(bytes);

@@ -62,6 +62,7 @@ export class Recovery {
   readonly #options: RecoveryOptions;
   readonly #chart: ChartRunner<typeof recoveryMachine, RecoveryEffect>;
   readonly #truncateTo: Zxid | null;
+  readonly #mayRepair: boolean;
   #snapshots: readonly SnapshotFile[] = [];
   #logs: readonly LogFile[] = [];
   /** Names in the snapshot directory, including epoch files and the remains of interrupted writes. */
@@ -82,6 +83,7 @@ export class Recovery {
     const { epochFiles, autoCreate, trustEmptySnapshot } = options.config;
     this.#options = options;
     this.#truncateTo = task.truncateTo;
+    this.#mayRepair = task.mayRepair;
     this.#asidePrefix = asidePrefix(options.environment.wallMs());
     this.#chart = new ChartRunner<typeof recoveryMachine, RecoveryEffect>(recoveryMachine, {
       name: "recovery",
@@ -135,10 +137,7 @@ export class Recovery {
       case "recovery.writeEpoch":
         return this.#writeEpoch(effect.kind, effect.epoch);
       case "recovery.revokeVote":
-        // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
-        this.#note = this.#options.config.logsTxns ? REPAIR_NOTE : null;
-        this.#keptEpochs.add("currentEpoch");
-        return this.#writeEpoch("currentEpoch", NO_EPOCH);
+        return this.#revokeVote([...this.#snapFiles].filter((name) => isLeftover(name) && name.startsWith("snapshot")));
       case "recovery.setAside":
         return this.#setAside();
       case "recovery.recovered":
@@ -257,6 +256,9 @@ export class Recovery {
       unusable: this.#snapshots.map((file) => file.zxid).filter((zxid) => zxid > database.lastProcessedZxid),
       digest: this.#digest,
       committed: config.digestEnabled ? committed : null,
+      ...(this.#mayRepair && {
+        hasServedSince: this.#truncateTo === null && this.#committed > database.lastProcessedZxid,
+      }),
       replayed: (txn, entry) => {
         this.#replayedCount += 1;
         replayed(txn, entry);
@@ -280,6 +282,19 @@ export class Recovery {
     // Without fsync, a power failure shortens the logs of all servers.
     const committed = this.#options.config.forceSync && this.#truncateTo === null ? this.#committed : NO_ZXID;
     this.#send({ type: "REPLAYED", lastZxid, committed, cuts: [...this.#leftovers, ...cuts] });
+  }
+
+  /** `unfinished`: snapshots of an earlier attempt, which may have filled the disk. */
+  #revokeVote([unfinished, ...rest]: readonly string[]): void {
+    const { config, disk } = this.#options;
+    if (unfinished !== undefined)
+      return disk.remove("snap", unfinished, (failure) =>
+        failure === null ? this.#revokeVote(rest) : this.#diskFailed(failure),
+      );
+    // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
+    this.#note = config.logsTxns ? REPAIR_NOTE : null;
+    this.#keptEpochs.add("currentEpoch");
+    this.#writeEpoch("currentEpoch", NO_EPOCH);
   }
 
   #setAside(): void {

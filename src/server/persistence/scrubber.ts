@@ -7,7 +7,7 @@ import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient, Done } from "./disk-client.ts";
-import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import { type LogFile, logsOf, parseLogName, type SnapshotFile, snapshotsOf } from "./file-names.ts";
 import { follows } from "./log/log-format.ts";
 import type { LogWriter } from "./log/log-writer.ts";
 import { asidePrefix, placed, setAside } from "./set-aside.ts";
@@ -140,6 +140,12 @@ export class Scrubber {
     };
     this.#list(round, ({ snapshots, logs }, snapNames) => {
       verifyEpochs(snapNames);
+      const missing = missingFile({ snapshots, logs }, active?.name ?? null, durable);
+      if (missing !== null) {
+        round.at = durable;
+        const damage = { code: "FILE_MISSING", message: `${missing} is missing.`, file: missing, offset: 0 };
+        return this.#chart.send({ type: "DAMAGE_FOUND", damage });
+      }
       const ofLog = (file: LogFile, next: LogFile | undefined) => (done: Done) => {
         // A leader's snapshot stands for the txns before it.
         const isJoined = next !== undefined && !snapshots.some(({ zxid }) => follows(zxid, next.zxid));
@@ -215,6 +221,15 @@ export class Scrubber {
     this.#options.report({ level: "warn", message: `The files are not verified: ${message}`, data: { code } });
     this.stop(() => {});
   }
+}
+
+/** A file that a recovery would need, and that has been removed. Gaps between two logs show when these are read. */
+function missingFile({ snapshots: [newest], logs }: Files, active: string | null, durable: Zxid): string | null {
+  if (newest === undefined) return "snap/snapshot.*";
+  const written = active === null ? null : parseLogName({ name: active, size: 0 });
+  if (written !== null && written.zxid <= durable && !logs.some(({ name }) => name === active)) return `log/${active}`;
+  const continues = logs.some(({ zxid }) => zxid <= newest.zxid || follows(newest.zxid, zxid));
+  return durable > newest.zxid && !continues ? "log/log.*" : null;
 }
 
 /** Other errors, such as too many open files, say nothing about a file's content. */

@@ -66,6 +66,7 @@ export class Replica implements RoleState {
   readonly #tracer: Tracer | null;
   #digestMismatchTold = false;
   readonly #hasDigest: boolean;
+  #since = NO_ZXID;
   #agreed = NO_ZXID;
   #dissent: Comparison["dissent"] = null;
   /** Called for a txn that changes the members of the ensemble. */
@@ -99,13 +100,14 @@ export class Replica implements RoleState {
 
   exact(exact: boolean): void {
     this.database.exact = exact;
+    this.#since = NO_ZXID;
     this.#agreed = NO_ZXID;
     this.#dissent = null;
   }
 
   /** How the tree compares with the digests in the txns of this role. */
   get comparison(): Comparison {
-    return { agreed: this.#agreed, dissent: this.#dissent };
+    return { since: this.#since, agreed: this.#agreed, dissent: this.#dissent };
   }
 
   slices(): TreeSnapshotter {
@@ -148,6 +150,7 @@ export class Replica implements RoleState {
 
   /** A mismatch alone is only reported, once: the leader may be the one that is wrong (spec/suspicion/divergence.ts). */
   #compareDigest({ zxid, type, digest }: Txn): void {
+    if (this.#since === NO_ZXID) this.#since = zxid;
     if (this.database.agreesWith(digest)) {
       this.#agreed = zxid;
       this.#dissent = null;

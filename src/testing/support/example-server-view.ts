@@ -79,7 +79,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     mode: () => mode,
     authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
     damage: () => null,
-    suspicion: () => ({ isDiskStalled: false, doubtsLeader: false, isConstrained: false }),
+    suspicion: () => ({ isDiskStalled: false, doubtsLeader: false, isConstrained: false, withoutHistory: [] }),
     diskIsFull: () => false,
     charts: () => [{ name: "peer", state: mode === null ? "looking" : "leading.broadcast" }],
     peerChart: () => ({

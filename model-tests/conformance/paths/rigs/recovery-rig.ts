@@ -126,7 +126,9 @@ export class RecoveryRig extends RecordingRig {
       const effect = this.#underWay.shift();
       if (effect === undefined) return "the disk is asked for nothing";
       if (event.type === "DISK_FAILED") {
-        this.#storage.disk.input({ type: "DISK_FAILED", id: effect.id, code: "EIO", message: "injected" });
+        // An epoch file that cannot be read is damage, as in the stories with invalid ones.
+        const code = effect.type === "disk.read" && effect.file.includes("Epoch") ? "EACCES" : "EIO";
+        this.#storage.disk.input({ type: "DISK_FAILED", id: effect.id, code, message: "injected" });
         continue;
       }
       this.#letDisk(effect);

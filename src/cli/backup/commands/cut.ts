@@ -25,8 +25,7 @@ export const cutCommandLine = commandLine(
   "zoetrope cut",
   `Shows where damage in a server's history prevents its start, and what would be lost by removing the damaged end.
 
-  Removing it is refused for a member of an ensemble: empty its data directory, and it receives everything from its
-  leader.`,
+  Removing it is refused for a member of an ensemble, which repairs itself from the others.`,
 )
   .argument("<directory>")
   .option(
@@ -47,7 +46,11 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
       );
       return 0;
     }
-    process.stdout.write(damage === null ? "Nothing is damaged.\n" : damageText(damage, where));
+    const member = isMember(where, dirs);
+    // Members are compared by this, if too many are damaged.
+    const end =
+      member && damage === null ? ` The history is complete up to ${formatZxid(await directory.lastZxid())}.` : "";
+    process.stdout.write(damage === null ? `Nothing is damaged.${end}\n` : damageText(damage, where, member));
     return damage === null ? 0 : 1;
   }
   if (!/^0x[0-9a-f]+$/i.test(options.after))
@@ -95,7 +98,7 @@ async function isBeingWritten(directory: DataDirectory, { after }: Damage): Prom
   return now === null || now.after > after;
 }
 
-function damageText({ after, what, behind }: Damage, where: string): string {
+function damageText({ after, what, behind }: Damage, where: string, isOfMember: boolean): string {
   if (after === NO_ZXID)
     return `${what}. Without one, the logs are of no use: empty this directory if other servers have the data, otherwise restore a backup.\n`;
   const lost =
@@ -103,5 +106,8 @@ function damageText({ after, what, behind }: Damage, where: string): string {
       ? "There is no complete txn after that point."
       : `After that point there are ${behind.count} complete txns, ${formatZxid(behind.first)} to ${formatZxid(behind.last)}, ` +
         `from ${new Date(behind.fromMs).toISOString()} to ${new Date(behind.toMs).toISOString()}: they would be lost.`;
-  return `${what}. The history is complete up to ${formatZxid(after)}. ${lost}\nTo continue without the rest: zoetrope cut --after ${formatZxid(after)} ${where}\n`;
+  const advice = isOfMember
+    ? `This server repairs itself if a quorum of the others is intact. If not, and none of them reaches further, make a new directory for each server: zoetrope restore ${where} --at ${formatZxid(after)} --to DIRECTORY`
+    : `To continue without the rest: zoetrope cut --after ${formatZxid(after)} ${where}`;
+  return `${what}. The history is complete up to ${formatZxid(after)}. ${lost}\n${advice}\n`;
 }

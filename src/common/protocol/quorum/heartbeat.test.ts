@@ -16,6 +16,7 @@ const HEARTBEAT: Heartbeat = {
   isElectable: false,
   hearsUs: true,
   acceptedEpoch: 9 as Epoch,
+  since: 5 as Zxid,
   agreed: 7 as Zxid,
   dissent: { zxid: 8 as Zxid, digest: -(2n ** 62n) - 1n },
   beatMs: 100,

@@ -35,6 +35,7 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.long(heartbeat.currentEpoch);
   writer.long(heartbeat.zxid);
   writer.long(heartbeat.acceptedEpoch);
+  writer.long(heartbeat.since);
   writer.long(heartbeat.agreed);
   writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
   writer.int64(heartbeat.dissent?.digest ?? 0n);
@@ -47,7 +48,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   if (disk === undefined || beatMs < 1)
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
   const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
-  const acceptedEpoch = reader.long() as Epoch;
+  const [acceptedEpoch, since] = [reader.long() as Epoch, reader.long() as Zxid];
   const [agreed, differed, digest] = [reader.long() as Zxid, reader.long() as Zxid, reader.int64()];
   const flags = Object.fromEntries(FLAGS.map((flag, bit) => [flag, (bits & (1 << bit)) !== 0]));
   return {
@@ -58,6 +59,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     currentEpoch,
     zxid,
     acceptedEpoch,
+    since,
     agreed,
     dissent: differed < 0 ? null : { zxid: differed, digest },
   };

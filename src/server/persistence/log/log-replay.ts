@@ -4,7 +4,7 @@
  * might silently lose acknowledged txns.
  */
 import { type Cut, wayOut } from "../../../../spec/storage/recovery-setup.ts";
-import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { epochOf, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
@@ -39,6 +39,11 @@ export interface LogReplayOptions {
   readonly digest: SnapshotDigest | null;
   /** Later txns are not applied but returned, unless the snapshot may show parts of them; null = all are applied. */
   readonly committed: Zxid | null;
+  /**
+   * Whether the server has served after the snapshot's txn, so that its log has all that the snapshot shows. Give it
+   * only if other servers can replace the history: digests that show a gap then refuse it, and are not only reported.
+   */
+  readonly hasServedSince?: boolean;
   readonly replayed: ReplayedTxn;
   readonly report: Reporter;
   readonly done: (lastZxid: Zxid, cuts: readonly Cut[], beyond: readonly LoggedTxn[]) => void;
@@ -67,9 +72,12 @@ export class LogReplay {
    * syncs it: the last process may have died between a write and its sync.
    */
   #tail: { file: LogFile; length: number } | null = null;
-  /** The last incomplete record, until a digest shows that no txn is missing there. */
-  #torn: { file: LogFile; length: number; last: Zxid } | null = null;
-  #lastDigest: Txn["digest"] = null;
+  /** The first file that has begun an epoch since the tree last had a txn's digest, and the txn before it. */
+  #seam: { readonly file: LogFile; readonly after: Zxid } | null = null;
+  #file: LogFile | null = null;
+  #hasAgreed = false;
+  /** Whether the last digest in the log is not the tree's. */
+  #disagrees = false;
   /** A file without a header. It is harmless only if nothing was written after it. */
   #headless: LogFile | null = null;
 
@@ -128,14 +136,16 @@ export class LogReplay {
       this.#count += 1;
       return "on";
     }
+    if (file !== this.#file && epochOf(zxid) !== epochOf(this.#last)) this.#seam ??= { file, after: this.#last };
+    this.#file = file;
     database.exact = zxid >= this.#fuzzyUpTo;
     database.apply(txn);
     this.#last = zxid;
     this.#count += 1;
     if (txn.digest !== null) {
-      if (this.#torn !== null && !database.agreesWith(txn.digest)) return this.#refuseTorn(this.#torn);
-      this.#torn = null;
-      this.#lastDigest = txn.digest;
+      this.#disagrees = !database.agreesWith(txn.digest);
+      this.#hasAgreed ||= !this.#disagrees;
+      if (!this.#disagrees) this.#seam = null;
     }
     this.#checkDigest(txn);
     this.#options.replayed(txn, entry);
@@ -154,10 +164,16 @@ export class LogReplay {
     return "stop";
   }
 
-  /** If the next file begins an epoch, the zxids show no gap. */
-  #refuseTorn({ file, length, last }: { file: LogFile; length: number; last: Zxid }): Step {
-    const message = `log/${file.name} ends inside a record at offset ${length}, and the digests of later txns show that txns after ${formatZxid(last)} are missing.`;
-    return this.#refuse("LOG_GAP", message, file, length);
+  /**
+   * If a file begins an epoch, its zxids do not show that the end of the one before is missing. The digests do, once
+   * the tree is no longer fuzzy.
+   */
+  #hiddenGap(): StorageFailure | null {
+    const seam = this.#seam;
+    const isExact = this.#hasAgreed || this.#last >= this.#fuzzyUpTo || this.#options.hasServedSince === true;
+    if (this.#options.hasServedSince === undefined || seam === null || !this.#disagrees || !isExact) return null;
+    const message = `The digests from log/${seam.file.name} on do not match the tree: txns after ${formatZxid(seam.after)} are missing.`;
+    return { code: "LOG_GAP", message, file: `log/${seam.file.name}`, offset: 0 };
   }
 
   #refuseHeadless(file: LogFile): Step {
@@ -224,10 +240,6 @@ export class LogReplay {
       const message = `log/${file.name} ends inside a write at offset ${length}, after ${formatZxid(this.#last)}: ${lost} bytes that were never acknowledged.`;
       const data = { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: lost };
       this.#options.report({ level: "warn", message, data });
-      // While the tree is fuzzy, a digest proves nothing.
-      const isExact =
-        this.#lastDigest === null ? this.#last >= this.#fuzzyUpTo : this.#options.database.agreesWith(this.#lastDigest);
-      if (isExact) this.#torn = { file, length, last: this.#last };
     }
     this.#tail = { file, length };
     next();
@@ -243,6 +255,8 @@ export class LogReplay {
     const lost = unusable.find((zxid) => zxid > this.#last);
     if (lost !== undefined) return this.#refuseLost(lost);
     if (this.#headless !== null && this.#headless.zxid <= this.#last) return void this.#refuseHeadless(this.#headless);
+    const gap = this.#hiddenGap();
+    if (gap !== null) return this.#options.refused(gap);
     const cuts: Cut[] = [];
     // Newest first. These files contain only txns after the limit, or none, and the next log file may need the same
     // name.

@@ -15,7 +15,7 @@ import {
   verdictOf,
 } from "../../../../spec/suspicion/outlook.ts";
 import { type SuspicionEffect, suspicionMachine } from "../../../../spec/suspicion/suspicion.machine.ts";
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+import { NO_EPOCH, type ServerId } from "../../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
@@ -102,6 +102,14 @@ export class Suspicion {
     return this.chart.matches("disk.stalled");
   }
 
+  /** The servers that are heard, and say that they have lost their history. */
+  get withoutHistory(): ServerId[] {
+    const { contacts } = this.#options.port;
+    return [...contacts].flatMap(([id, { isSilent, latest }]) =>
+      !isSilent && latest?.currentEpoch === NO_EPOCH ? id : [],
+    );
+  }
+
   /** To be called after everything that has arrived was read. */
   beat(): void {
     const { config, member, port } = this.#options;
@@ -149,7 +157,14 @@ export class Suspicion {
     const ahead = works ? [...port.contacts].find(([, contact]) => isAhead(contact)) : undefined;
     this.#overtakenBeats = ahead === undefined ? 0 : this.#overtakenBeats + 1;
     if (ahead === undefined || this.#overtakenBeats < OVERTAKEN_AFTER_BEATS) return;
-    const [server, epoch] = [ahead[0], ahead[1].latest!.acceptedEpoch];
+    const [server, { acceptedEpoch: epoch, currentEpoch }] = [ahead[0], ahead[1].latest!];
+    if (currentEpoch > own) {
+      const message =
+        "A server has the history of a later epoch, as if it alone had been restored from a backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
+      if (this.#overtakenBeats === OVERTAKEN_AFTER_BEATS)
+        report({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch: currentEpoch } });
+      return;
+    }
     const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
     report({ level: "warn", message, data: { server, epoch } });
     member.peer.send({ type: "EPOCH_OVERTAKEN", epoch });
