@@ -29,13 +29,6 @@ import {
   UNFINISHED_REPAIR,
 } from "./recovery-setup.ts";
 
-const unreadableFile = {
-  description: "A sector that cannot be read is damage too.",
-  guard: "unreadableFile",
-  target: "doubting",
-  actions: recoverySetup.assign({ damage: ({ event }) => ("failure" in event ? event.failure : null) }),
-} as const;
-
 const startWithoutHistory = { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } } as const;
 
 export const recoveryMachine = recoverySetup.createMachine({
@@ -71,7 +64,7 @@ export const recoveryMachine = recoverySetup.createMachine({
       entry: { type: "effect", params: { type: "recovery.list" } },
       on: {
         LISTED: {
-          target: "choosing",
+          target: "history",
           actions: assign(({ event }) => ({
             snapshots: event.snapshots,
             hasLogs: event.hasLogs,
@@ -85,115 +78,133 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
-    choosing: {
-      description: "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
-      always: [
-        { guard: "damaged", target: "doubting" },
-        { guard: "hasCandidate", target: "inspecting" },
-        {
-          guard: "mustHaveSnapshot",
-          target: "doubting",
-          actions: assign({ damage: ({ context }) => noSnapshot(context) }),
-        },
-        { guard: "hasLogs", target: "probing" },
-        { target: "fresh" },
-      ],
-    },
-    inspecting: {
-      description: "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
-      entry: {
-        type: "effect",
-        params: ({ context }) => ({ type: "recovery.inspectSnapshot", file: context.snapshots[0] ?? "" }),
-      },
+    history: {
+      description: "Building the tree from the newest usable snapshot and the logs after it.",
+      initial: "choosing",
       on: {
-        DISK_FAILED: unreadableFile,
-        SNAPSHOT_WHOLE: "loading",
-        SNAPSHOT_UNUSABLE: {
-          target: "choosing",
-          actions: assign(({ context }) => ({ snapshots: context.snapshots.slice(1), skipped: context.skipped + 1 })),
+        DATA_REFUSED: { target: ".doubting", actions: assign({ damage: ({ event }) => event.failure }) },
+        DISK_FAILED: {
+          description: "A sector that cannot be read is damage too.",
+          guard: "unreadableFile",
+          target: ".doubting",
+          actions: assign({ damage: ({ event }) => event.failure }),
         },
       },
-    },
-    loading: {
-      description: "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
-      entry: {
-        type: "effect",
-        params: ({ context }) => ({ type: "recovery.loadSnapshot", file: context.snapshots[0] ?? "" }),
-      },
-      on: {
-        DISK_FAILED: unreadableFile,
-        SNAPSHOT_LOADED: { target: "replaying", actions: assign({ hasSnapshot: true }) },
-        SNAPSHOT_UNUSABLE: {
-          target: "choosing",
-          actions: assign(({ context }) => ({ snapshots: context.snapshots.slice(1), skipped: context.skipped + 1 })),
+      states: {
+        choosing: {
+          description: "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
+          always: [
+            { guard: "damaged", target: "doubting" },
+            { guard: "hasCandidate", target: "inspecting" },
+            {
+              guard: "mustHaveSnapshot",
+              target: "doubting",
+              actions: assign({ damage: ({ context }) => noSnapshot(context) }),
+            },
+            { guard: "hasLogs", target: "probing" },
+            { target: "fresh" },
+          ],
         },
-      },
-    },
-    probing: {
-      description: "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
-      entry: { type: "effect", params: { type: "recovery.probeLogs" } },
-      on: {
-        LOGS_EMPTY: "fresh",
-        LOGS_HOLD_TXNS: [
-          {
-            description: "An operator has confirmed that the logs contain the whole history.",
-            guard: "trustsLogsAlone",
-            target: "replaying",
-            actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
-          },
-          { target: "doubting", actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }) },
-        ],
-        DATA_REFUSED: { target: "doubting", actions: assign({ damage: ({ event }) => event.failure }) },
-      },
-    },
-    fresh: {
-      description: "The directory is empty: either the server is new, or it has lost its data.",
-      always: [
-        {
-          guard: "mayStartEmpty",
-          target: "replaying",
-          actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
-        },
-        {
+        inspecting: {
           description:
-            "The server may join an ensemble, but with its empty history it may neither vote nor be elected.",
-          target: "replaying",
-          actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } },
+            "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
+          entry: {
+            type: "effect",
+            params: ({ context }) => ({ type: "recovery.inspectSnapshot", file: context.snapshots[0] ?? "" }),
+          },
+          on: {
+            SNAPSHOT_WHOLE: "loading",
+            SNAPSHOT_UNUSABLE: {
+              target: "choosing",
+              actions: assign(({ context }) => ({
+                snapshots: context.snapshots.slice(1),
+                skipped: context.skipped + 1,
+              })),
+            },
+          },
         },
-      ],
-    },
-    replaying: {
-      description:
-        "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
-      entry: { type: "effect", params: { type: "recovery.replay" } },
-      on: {
-        DISK_FAILED: unreadableFile,
-        REPLAYED: [
-          {
-            description: "The end of the log has been erased, which can look like an incomplete write.",
-            guard: "logTooShort",
-            target: "doubting",
-            actions: assign({ damage: ({ event }) => logTooShort(event) }),
+        loading: {
+          description:
+            "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
+          entry: {
+            type: "effect",
+            params: ({ context }) => ({ type: "recovery.loadSnapshot", file: context.snapshots[0] ?? "" }),
           },
-          {
-            guard: "keepsEpochs",
-            target: "epochs",
-            actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
+          on: {
+            SNAPSHOT_LOADED: { target: "replaying", actions: assign({ hasSnapshot: true }) },
+            SNAPSHOT_UNUSABLE: {
+              target: "choosing",
+              actions: assign(({ context }) => ({
+                snapshots: context.snapshots.slice(1),
+                skipped: context.skipped + 1,
+              })),
+            },
           },
-          {
-            target: "cutting",
-            actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
+        },
+        probing: {
+          description: "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
+          entry: { type: "effect", params: { type: "recovery.probeLogs" } },
+          on: {
+            LOGS_EMPTY: "fresh",
+            LOGS_HOLD_TXNS: [
+              {
+                description: "An operator has confirmed that the logs contain the whole history.",
+                guard: "trustsLogsAlone",
+                target: "replaying",
+                actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
+              },
+              { target: "doubting", actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }) },
+            ],
           },
-        ],
-        DATA_REFUSED: { target: "doubting", actions: assign({ damage: ({ event }) => event.failure }) },
+        },
+        fresh: {
+          description: "The directory is empty: either the server is new, or it has lost its data.",
+          always: [
+            {
+              guard: "mayStartEmpty",
+              target: "replaying",
+              actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
+            },
+            {
+              description:
+                "The server may join an ensemble, but with its empty history it may neither vote nor be elected.",
+              target: "replaying",
+              actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } },
+            },
+          ],
+        },
+        replaying: {
+          description:
+            "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
+          entry: { type: "effect", params: { type: "recovery.replay" } },
+          on: {
+            REPLAYED: [
+              {
+                description: "The end of the log has been erased, which can look like an incomplete write.",
+                guard: "logTooShort",
+                target: "doubting",
+                actions: assign({ damage: ({ event }) => logTooShort(event) }),
+              },
+              {
+                guard: "keepsEpochs",
+                target: "#recovery.epochs",
+                actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
+              },
+              {
+                target: "#recovery.cutting",
+                actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
+              },
+            ],
+          },
+        },
+        doubting: {
+          description: "No snapshot can be loaded, or the log is damaged. Only other servers can replace that.",
+          always: [
+            { guard: "mayRepair", target: "#recovery.epochs" },
+            { target: "#recovery.failed.history", actions: assign({ failure: ({ context }) => context.damage }) },
+          ],
+        },
       },
-    },
-    doubting: {
-      description: "No snapshot can be loaded, or the log is damaged. Only other servers can replace that.",
-      always: [
-        { guard: "mayRepair", target: "epochs" },
-        { target: "failed.history", actions: assign({ failure: ({ context }) => context.damage }) },
-      ],
     },
     epochs: {
       description:

@@ -26,7 +26,7 @@ import { eventTypesOf, STEPS, visit, type Walker, walks } from "./walk.ts";
 const COMPILED = ["forwarded-write", "lease-renewal", "server-connection", "session"];
 const NO_SAMPLES: ChartSamples = { input: fc.constant(undefined), payloads: {} };
 
-const MAX_ROUNDS = 40;
+const MAX_ROUNDS = 160;
 
 /** How often the hot table's row for a configuration is checked, each time with another context. */
 const PROBES = 25;

@@ -50,6 +50,9 @@ function samples<M extends AnyStateMachine>(
 
 const pick = <T>(...values: readonly T[]): fc.Arbitrary<T> => fc.constantFrom(...values);
 const record = fc.record;
+/** For what would keep most walks from the other states. */
+const rarely = <T, U>(rare: fc.Arbitrary<T>, usual: fc.Arbitrary<U>): fc.Arbitrary<T | U> =>
+  fc.oneof({ weight: 9, arbitrary: usual }, { weight: 1, arbitrary: rare });
 const ids = (...numbers: number[]) => numbers as ServerId[];
 const server = pick(...ids(1, 2, 3));
 const epoch = pick(0, 1, 2) as fc.Arbitrary<Epoch>;
@@ -69,9 +72,9 @@ const peer = samples(
     initLimitMs: fc.constant(20_000),
   }),
   {
-    RECOVERED: record(
-      { lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch, damaged: fc.constant(true as const) },
-      { requiredKeys: ["lastZxid", "acceptedEpoch", "currentEpoch"] },
+    RECOVERED: rarely(
+      record({ lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch, damaged: fc.constant(true as const) }),
+      record({ lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch }),
     ),
     EPOCH_OVERTAKEN: record({ epoch }),
     TREE_DIFFERS: record({ zxid }),
@@ -198,11 +201,11 @@ const recovery = samples(
   recoveryMachine,
   record({
     truncateTo: pick(null, null, makeZxid(0, 7)),
-    epochFiles: fc.boolean(),
+    epochFiles: pick(true, true, false),
     autoCreate: fc.boolean(),
     trustEmptySnapshot: fc.boolean(),
-    mayRepair: fc.boolean(),
-    damage: fc.oneof(fc.constant(null), fc.constant(null), failure),
+    mayRepair: pick(true, true, false),
+    damage: rarely(failure, fc.constant(null)),
     setsAside: fc.boolean(),
   }),
   {
@@ -214,7 +217,7 @@ const recovery = samples(
     LOGS_HOLD_TXNS: record({ file: fc.constant("log/log.1") }),
     REPLAYED: record({
       lastZxid: zxid,
-      committed: zxid,
+      committed: rarely(zxid, fc.constant(makeZxid(0, 0))),
       cuts: pick<readonly Cut[]>(
         [],
         [{ kind: "removeLog", file: "log.8" }],
@@ -230,9 +233,9 @@ const recovery = samples(
         acceptedEpoch: maybeEpoch,
         acceptedCopy: maybeEpoch,
         unfinishedEpoch: maybeEpoch,
-        origin: pick("ensemble", "ensemble", "ensemble", "standalone", "repair"),
+        origin: rarely(pick("standalone", "repair"), pick("ensemble")),
       }),
-      unreadable: fc.oneof(fc.constant(null), fc.constant(null), failure),
+      unreadable: rarely(failure, fc.constant(null)),
     }),
     DATA_REFUSED: record({ failure }),
     DISK_FAILED: record({ failure }),

@@ -26,13 +26,13 @@ function next(story: DiskStory, chart: Reference): string | null {
       return "WRITES_SETTLED";
     case "listing":
       return "LISTED";
-    case "inspecting":
+    case "history.inspecting":
       return isNewest && story.newest === "short" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_WHOLE";
-    case "loading":
+    case "history.loading":
       return isNewest && story.newest === "changed" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_LOADED";
-    case "probing":
+    case "history.probing":
       return story.logs === "empty" ? "LOGS_EMPTY" : "LOGS_HOLD_TXNS";
-    case "replaying": {
+    case "history.replaying": {
       const noTxns = story.logs === "none" || story.logs === "empty";
       // An unusable snapshot represents txns that only the log could restore.
       if (noTxns && skipped > 0) return "DATA_REFUSED";
@@ -107,10 +107,10 @@ function isTold(story: DiskStory): boolean {
 }
 
 /**
- * Not covered here: files in the wrong directory, logs with an invalid header, epochs that no crash explains (tested in
+ * Not covered here: files in the wrong directory, and epochs that no crash explains (tested in
  * src/server/persistence).
  */
-const NEVER = ["listing DATA_REFUSED#0", "probing DATA_REFUSED#0", "epochs.judging always#3"];
+const NEVER = ["listing DATA_REFUSED#0", "epochs.judging always#3"];
 
 test("recovery follows its chart for every content of the disk and every failing operation", () => {
   const mismatches: string[] = [];

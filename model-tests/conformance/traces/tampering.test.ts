@@ -287,7 +287,9 @@ const TAMPERINGS: readonly Tampering[] = [
     "disk-answered",
     ({ follower }) => {
       const written = follower.find(disk("EPOCH_WRITTEN", "acceptedEpoch"));
-      const rename = follower.lines.findLastIndex((line, index) => index < written && line[1] === "ask");
+      const rename = follower.lines.findLastIndex(
+        (line, index) => index < written && line[1] === "ask" && line[4] === "snap/acceptedEpoch",
+      );
       follower.change(rename, 4, "snap/elsewhere");
       follower.change(rename, 3, "disk.write");
     },

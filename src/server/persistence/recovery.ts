@@ -101,7 +101,7 @@ export class Recovery {
     this.#chart.start();
   }
 
-  /** State of the chart for the operator: "replaying", "epochs.reading". */
+  /** State of the chart for the operator: "history.replaying", "epochs.reading". */
   get state(): string {
     return this.#chart.state;
   }
