@@ -38,6 +38,23 @@ export default createMachine({
         ]
       }
     },
+    "repairing": {
+      "id": "peer.repairing",
+      "description": "The damaged files are set aside. The server then joins without a vote, and gets the leader's tree.",
+      "entry": [
+        "storage.repair"
+      ],
+      "on": {
+        "RECOVERED": [
+          {
+            "target": "#peer.looking"
+          }
+        ],
+        "LEADER_LOST": [
+          {}
+        ]
+      }
+    },
     "standalone": {
       "id": "peer.standalone",
       "description": "The only server: a txn is committed as soon as it is in its log.",
@@ -69,6 +86,10 @@ export default createMachine({
       ],
       "on": {
         "ELECTED": [
+          {
+            "target": "#peer.repairing",
+            "guard": "damaged"
+          },
           {
             "target": "#peer.leading",
             "guard": "electedSelf"
@@ -261,6 +282,22 @@ export default createMachine({
             "broadcast.close"
           ],
           "on": {
+            "TREE_DIFFERS": [
+              {
+                "target": "#peer.settling",
+                "actions": [
+                  "storage.distrust"
+                ]
+              }
+            ],
+            "EPOCH_OVERTAKEN": [
+              {
+                "target": "#peer.settling",
+                "actions": [
+                  "acceptedEpoch.write"
+                ]
+              }
+            ],
             "COUNTER_EXHAUSTED": [
               {
                 "target": "#peer.settling"
@@ -735,6 +772,14 @@ export default createMachine({
             "learner.close"
           ],
           "on": {
+            "TREE_DIFFERS": [
+              {
+                "target": "#peer.settling",
+                "actions": [
+                  "storage.distrust"
+                ]
+              }
+            ],
             "PROPOSAL": [
               {
                 "actions": [
@@ -1255,6 +1300,14 @@ export default createMachine({
             "learner.close"
           ],
           "on": {
+            "TREE_DIFFERS": [
+              {
+                "target": "#peer.settling",
+                "actions": [
+                  "storage.distrust"
+                ]
+              }
+            ],
             "INFORM": [
               {
                 "actions": [

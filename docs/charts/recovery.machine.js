@@ -34,7 +34,7 @@ export default createMachine({
       "on": {
         "LISTED": [
           {
-            "target": "#recovery.choosing"
+            "target": "#recovery.history"
           }
         ],
         "DATA_REFUSED": [
@@ -44,136 +44,167 @@ export default createMachine({
         ]
       }
     },
-    "choosing": {
-      "id": "recovery.choosing",
-      "description": "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
-      "always": [
-        {
-          "target": "#recovery.inspecting",
-          "guard": "hasCandidate"
-        },
-        {
-          "target": "#recovery.failed.noSnapshot",
-          "guard": "mustHaveSnapshot"
-        },
-        {
-          "target": "#recovery.probing",
-          "guard": "hasLogs"
-        },
-        {
-          "target": "#recovery.fresh"
-        }
-      ]
-    },
-    "inspecting": {
-      "id": "recovery.inspecting",
-      "description": "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
-      "entry": [
-        "recovery.inspectSnapshot"
-      ],
+    "history": {
+      "id": "recovery.history",
+      "description": "Building the tree from the newest usable snapshot and the logs after it.",
+      "initial": "choosing",
       "on": {
-        "SNAPSHOT_WHOLE": [
+        "DATA_REFUSED": [
           {
-            "target": "#recovery.loading"
+            "target": "#recovery.history.doubting"
           }
         ],
-        "SNAPSHOT_UNUSABLE": [
+        "DISK_FAILED": [
           {
-            "target": "#recovery.choosing"
+            "target": "#recovery.history.doubting",
+            "guard": "unreadableFile"
           }
         ]
-      }
-    },
-    "loading": {
-      "id": "recovery.loading",
-      "description": "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
-      "entry": [
-        "recovery.loadSnapshot"
-      ],
-      "on": {
-        "SNAPSHOT_LOADED": [
-          {
-            "target": "#recovery.replaying"
-          }
-        ],
-        "SNAPSHOT_UNUSABLE": [
-          {
-            "target": "#recovery.choosing"
-          }
-        ]
-      }
-    },
-    "probing": {
-      "id": "recovery.probing",
-      "description": "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
-      "entry": [
-        "recovery.probeLogs"
-      ],
-      "on": {
-        "LOGS_EMPTY": [
-          {
-            "target": "#recovery.fresh"
-          }
-        ],
-        "LOGS_HOLD_TXNS": [
-          {
-            "target": "#recovery.replaying",
-            "guard": "trustsLogsAlone",
-            "actions": [
-              "recovery.startEmpty"
+      },
+      "states": {
+        "choosing": {
+          "id": "recovery.history.choosing",
+          "description": "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
+          "always": [
+            {
+              "target": "#recovery.history.doubting",
+              "guard": "damaged"
+            },
+            {
+              "target": "#recovery.history.inspecting",
+              "guard": "hasCandidate"
+            },
+            {
+              "target": "#recovery.history.doubting",
+              "guard": "mustHaveSnapshot"
+            },
+            {
+              "target": "#recovery.history.probing",
+              "guard": "hasLogs"
+            },
+            {
+              "target": "#recovery.history.fresh"
+            }
+          ]
+        },
+        "inspecting": {
+          "id": "recovery.history.inspecting",
+          "description": "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
+          "entry": [
+            "recovery.inspectSnapshot"
+          ],
+          "on": {
+            "SNAPSHOT_WHOLE": [
+              {
+                "target": "#recovery.history.loading"
+              }
+            ],
+            "SNAPSHOT_UNUSABLE": [
+              {
+                "target": "#recovery.history.choosing"
+              }
             ]
-          },
-          {
-            "target": "#recovery.failed.noSnapshot"
           }
-        ],
-        "DATA_REFUSED": [
-          {
-            "target": "#recovery.failed.log"
+        },
+        "loading": {
+          "id": "recovery.history.loading",
+          "description": "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
+          "entry": [
+            "recovery.loadSnapshot"
+          ],
+          "on": {
+            "SNAPSHOT_LOADED": [
+              {
+                "target": "#recovery.history.replaying"
+              }
+            ],
+            "SNAPSHOT_UNUSABLE": [
+              {
+                "target": "#recovery.history.choosing"
+              }
+            ]
           }
-        ]
-      }
-    },
-    "fresh": {
-      "id": "recovery.fresh",
-      "description": "The directory is empty: either the server is new, or it has lost its data.",
-      "always": [
-        {
-          "target": "#recovery.replaying",
-          "guard": "mayStartEmpty",
-          "actions": [
-            "recovery.startEmpty"
+        },
+        "probing": {
+          "id": "recovery.history.probing",
+          "description": "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
+          "entry": [
+            "recovery.probeLogs"
+          ],
+          "on": {
+            "LOGS_EMPTY": [
+              {
+                "target": "#recovery.history.fresh"
+              }
+            ],
+            "LOGS_HOLD_TXNS": [
+              {
+                "target": "#recovery.history.replaying",
+                "guard": "trustsLogsAlone",
+                "actions": [
+                  "recovery.startEmpty"
+                ]
+              },
+              {
+                "target": "#recovery.history.doubting"
+              }
+            ]
+          }
+        },
+        "fresh": {
+          "id": "recovery.history.fresh",
+          "description": "The directory is empty: either the server is new, or it has lost its data.",
+          "always": [
+            {
+              "target": "#recovery.history.replaying",
+              "guard": "mayStartEmpty",
+              "actions": [
+                "recovery.startEmpty"
+              ]
+            },
+            {
+              "target": "#recovery.history.replaying",
+              "actions": [
+                "recovery.startEmpty"
+              ]
+            }
           ]
         },
-        {
-          "target": "#recovery.replaying",
-          "actions": [
-            "recovery.startEmpty"
+        "replaying": {
+          "id": "recovery.history.replaying",
+          "description": "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
+          "entry": [
+            "recovery.replay"
+          ],
+          "on": {
+            "REPLAYED": [
+              {
+                "target": "#recovery.history.doubting",
+                "guard": "logTooShort"
+              },
+              {
+                "target": "#recovery.epochs",
+                "guard": "keepsEpochs"
+              },
+              {
+                "target": "#recovery.cutting"
+              }
+            ]
+          }
+        },
+        "doubting": {
+          "id": "recovery.history.doubting",
+          "description": "No snapshot can be loaded, or the log is damaged. Only other servers can replace that.",
+          "always": [
+            {
+              "target": "#recovery.epochs",
+              "guard": "mayRepair"
+            },
+            {
+              "target": "#recovery.failed.history"
+            }
           ]
         }
-      ]
-    },
-    "replaying": {
-      "id": "recovery.replaying",
-      "description": "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
-      "entry": [
-        "recovery.replay"
-      ],
-      "on": {
-        "REPLAYED": [
-          {
-            "target": "#recovery.epochs",
-            "guard": "keepsEpochs"
-          },
-          {
-            "target": "#recovery.cutting"
-          }
-        ],
-        "DATA_REFUSED": [
-          {
-            "target": "#recovery.failed.log"
-          }
-        ]
       }
     },
     "epochs": {
@@ -205,6 +236,18 @@ export default createMachine({
           "description": "Checking that epoch of the last txn <= currentEpoch <= acceptedEpoch, unless a crash explains a difference.",
           "always": [
             {
+              "target": "#recovery.damaged",
+              "guard": "unfinishedRepair"
+            },
+            {
+              "target": "#recovery.damaged",
+              "guard": "damaged"
+            },
+            {
+              "target": "#recovery.damaged",
+              "guard": "currentImpossible"
+            },
+            {
               "target": "#recovery.failed.epochs",
               "guard": "logUnexplained"
             },
@@ -216,6 +259,64 @@ export default createMachine({
               "target": "#recovery.cutting"
             }
           ]
+        }
+      }
+    },
+    "damaged": {
+      "id": "recovery.damaged",
+      "description": "The history is lost: the server may have acknowledged txns that it no longer has.",
+      "initial": "deciding",
+      "states": {
+        "deciding": {
+          "id": "recovery.damaged.deciding",
+          "description": "A repair needs other servers that have the history, and the epoch that this one has promised.",
+          "always": [
+            {
+              "target": "#recovery.failed.history",
+              "guard": "beyondRepair"
+            },
+            {
+              "target": "#recovery.damaged.revoking",
+              "guard": "setsAside",
+              "actions": [
+                "recovery.startEmpty"
+              ]
+            },
+            {
+              "target": "#recovery.ready",
+              "actions": [
+                "recovery.startEmpty"
+              ]
+            }
+          ]
+        },
+        "revoking": {
+          "id": "recovery.damaged.revoking",
+          "description": "Storing that this server has no vote. What remains of its files could look like a history.",
+          "entry": [
+            "recovery.revokeVote"
+          ],
+          "on": {
+            "EPOCH_WRITTEN": [
+              {
+                "target": "#recovery.damaged.settingAside"
+              }
+            ]
+          }
+        },
+        "settingAside": {
+          "id": "recovery.damaged.settingAside",
+          "description": "Renaming all snapshots and logs. Nothing is deleted.",
+          "entry": [
+            "recovery.setAside"
+          ],
+          "on": {
+            "FILES_SET_ASIDE": [
+              {
+                "target": "#recovery.promising"
+              }
+            ]
+          }
         }
       }
     },
@@ -283,7 +384,7 @@ export default createMachine({
             },
             {
               "target": "#recovery.promising.writingAccepted",
-              "guard": "acceptedMissing"
+              "guard": "acceptedDue"
             },
             {
               "target": "#recovery.promising.tidying",
@@ -310,7 +411,7 @@ export default createMachine({
         },
         "writingAccepted": {
           "id": "recovery.promising.writingAccepted",
-          "description": "Needed for a formerly standalone directory.",
+          "description": "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
           "entry": [
             "recovery.writeEpoch"
           ],
@@ -340,7 +441,7 @@ export default createMachine({
     },
     "ready": {
       "id": "recovery.ready",
-      "description": "Database, log and epochs agree with the disk.",
+      "description": "Database, log and epochs agree with the disk. A damaged server has an empty database and no vote.",
       "type": "final",
       "entry": [
         "recovery.recovered"
@@ -364,14 +465,9 @@ export default createMachine({
           "description": "Files are in the wrong directory.",
           "type": "final"
         },
-        "noSnapshot": {
-          "id": "recovery.failed.noSnapshot",
-          "description": "There is no snapshot with valid checksums.",
-          "type": "final"
-        },
-        "log": {
-          "id": "recovery.failed.log",
-          "description": "The log has a damaged record, a gap, or an unreadable txn.",
+        "history": {
+          "id": "recovery.failed.history",
+          "description": "Files are damaged, and other servers cannot replace them.",
           "type": "final"
         },
         "epochs": {

@@ -60,8 +60,10 @@ describe("locks", () => {
     const ensemble = await ensembleOf(t);
     const [zk, operator] = [ensemble.connect(), ensemble.connect()];
     const lease = await acquireLock(zk, "/lock");
-    await ensemble.drop(zk);
+    const dropped = ensemble.drop(zk);
+    // Before the client can reconnect, which it may do at once.
     ensemble.isolate(zk);
+    await dropped;
     await ensemble.advance("10 s");
     expect(lease.state).toBe("suspended");
     ensemble.heal();
