@@ -4,23 +4,34 @@
  * a quorum shows no later txns to read-only clients. If the mark is old, lost or damaged, less is known.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
+/**
+ * A write for every group would cost a busy ensemble a quarter more CPU time. So there is one in this time on average,
+ * and unused ones are saved up to the second limit.
+ */
+const EVERY_MS = 10;
+const SAVED_MS = 5000;
 
 export class CommitMark {
   readonly #disk: DiskClient;
   #written: Zxid = NO_ZXID;
   #busy = false;
+  #allowedFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(disk: DiskClient) {
     this.#disk = disk;
   }
 
-  /** Not synced, because nothing depends on the latest value. */
-  write(zxid: Zxid): void {
+  /** Not synced. It may do nothing, so it must be called again later. */
+  write(zxid: Zxid, clock: Pick<Environment, "monotonicMs">): void {
     if (this.#busy || zxid <= this.#written) return;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#allowedFromMs) return;
+    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - SAVED_MS) + EVERY_MS;
     this.#busy = true;
     this.#written = zxid;
     const text = zxid.toString(16).padStart(16, "0");

@@ -65,3 +65,18 @@ test("continues in a directory that Apache ZooKeeper had found empty", () => {
     expect(server.last("RECOVERED")).toMatchObject({ lastZxid: epoch, currentEpoch: epoch, acceptedEpoch: 0 });
   }
 });
+
+test("lastCommitted follows every commit at first, and a long burst with fewer writes", () => {
+  const server = StorageHarness.fresh();
+  const commit = (zxid: number): number => {
+    server.storage.markCommitted(zxid as never);
+    server.logDurably(zxid, zxid);
+    server.storage.flush();
+    server.settle();
+    return Number.parseInt(String(server.disk.files("snap").get("lastCommitted")), 16);
+  };
+  for (let zxid = 1; zxid <= 500; zxid++) expect(commit(zxid)).toBe(zxid);
+  for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);
+  server.msPerLook = 10;
+  expect(commit(600)).toBe(600);
+});

@@ -187,7 +187,7 @@ export class Storage {
     if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
     if (this.#committed !== NO_ZXID && !this.#over)
-      this.#mark.write(Math.min(this.#committed, this.#log.durable) as Zxid);
+      this.#mark.write(Math.min(this.#committed, this.#log.durable) as Zxid, this.#options.environment);
   }
 
   /** Last zxid appended or recovered, durable or not. */
