@@ -10,8 +10,8 @@ import type { DiskClient } from "./disk-client.ts";
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 /**
- * A write for every group would cost a busy ensemble a quarter more CPU time. So there is one in this time on average,
- * and unused ones are saved up to the second limit.
+ * A write for every group would cost a busy ensemble a quarter more CPU time. So there is one in this time on average.
+ * Unused ones are saved up to the second limit, for the moments when all txns are committed.
  */
 const EVERY_MS = 10;
 const SAVED_MS = 5000;
@@ -20,17 +20,19 @@ export class CommitMark {
   readonly #disk: DiskClient;
   #written: Zxid = NO_ZXID;
   #busy = false;
+  #writtenMs = Number.NEGATIVE_INFINITY;
   #allowedFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(disk: DiskClient) {
     this.#disk = disk;
   }
 
-  /** Not synced. It may do nothing, so it must be called again later. */
-  write(zxid: Zxid, clock: Pick<Environment, "monotonicMs">): void {
+  /** Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is under way. */
+  write(zxid: Zxid, isLast: boolean, clock: Pick<Environment, "monotonicMs">): void {
     if (this.#busy || zxid <= this.#written) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#allowedFromMs) return;
+    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + EVERY_MS)) return;
+    this.#writtenMs = nowMs;
     this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - SAVED_MS) + EVERY_MS;
     this.#busy = true;
     this.#written = zxid;

@@ -186,8 +186,9 @@ export class Storage {
   flush(): void {
     if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
-    if (this.#committed !== NO_ZXID && !this.#over)
-      this.#mark.write(Math.min(this.#committed, this.#log.durable) as Zxid, this.#options.environment);
+    if (this.#committed === NO_ZXID || this.#over) return;
+    const marked = Math.min(this.#committed, this.#log.durable) as Zxid;
+    this.#mark.write(marked, marked === this.#log.lastAppended, this.#options.environment);
   }
 
   /** Last zxid appended or recovered, durable or not. */
