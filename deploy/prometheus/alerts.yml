@@ -115,4 +115,5 @@ groups:
       - alert: FilesWereDamaged
         expr: zoetrope_repairs > 0 or zoetrope_scrub_findings > 0
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory" }
+        annotations:
+          { summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory" }

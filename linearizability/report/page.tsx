@@ -118,7 +118,13 @@ function recoveries({ history, figures }: Judgement) {
     return { cells: [fault, clock(from), lasted, stalledMs === null ? "–" : `${whole(stalledMs)} ms`, took] };
   });
   if (rows.length === 0) return <p>There was no fault.</p>;
-  return <Table head={["fault", "at", "lasted", "without writes", "throughput regained after"]} rows={rows} numbersFrom={3} />;
+  return (
+    <Table
+      head={["fault", "at", "lasted", "without writes", "throughput regained after"]}
+      rows={rows}
+      numbersFrom={3}
+    />
+  );
 }
 
 function outcomes({ history: { operations } }: Judgement) {

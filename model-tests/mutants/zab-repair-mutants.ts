@@ -51,7 +51,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     story: "The same variant, detected at the step that forgets.",
     parts: { Disk: ForgottenPromise },
     bounds: DAMAGE,
-    killer: "R2 PromisesOutliveDamage",
+    killer: "D2 PromisesOutliveDamage",
     depth: 3,
   },
   {
@@ -60,7 +60,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
       "The emptied directory counts as that of a new server, which helps to elect a leader without a committed txn.",
     parts: { Disk: UnmarkedRepair },
     bounds: DAMAGE,
-    killer: "R1 CommittedIsNotOutvoted",
+    killer: "D1 CommittedIsNotOutvoted",
     depth: 8,
     only: true,
   },

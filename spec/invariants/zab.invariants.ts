@@ -280,7 +280,7 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
  * a history has NO_EPOCH.
  */
 export const REPAIR_INVARIANT: ZabInvariant = {
-  id: "R1",
+  id: "D1",
   name: "CommittedIsNotOutvoted",
   sentence: "Every quorum of servers that have a vote includes one whose disk has each committed txn.",
   holds: (view) =>
@@ -291,7 +291,7 @@ export const REPAIR_INVARIANT: ZabInvariant = {
 };
 
 export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
-  id: "R2",
+  id: "D2",
   name: "PromisesOutliveDamage",
   sentence: "acceptedEpoch decreases, or currentEpoch does so without the loss of the vote.",
   happens: (before, after) =>
@@ -300,7 +300,7 @@ export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
 };
 
 export const REPAIR_GOAL: ZabInvariant = {
-  id: "R3",
+  id: "D3",
   name: "a server without a vote has the committed txns again",
   sentence: "A damaged server has received a leader's tree.",
   holds: ({ servers, ghost }) =>

@@ -40,7 +40,7 @@ export interface RecoveryInput {
 }
 
 /** An epoch is null if its file is missing or does not hold a number. */
-export interface StoredEpochs {
+interface StoredEpochs {
   /** NO_EPOCH: the history was lost, and no leader's history was acknowledged since. */
   readonly currentEpoch: Epoch | null;
   readonly acceptedEpoch: Epoch | null;

@@ -34,7 +34,7 @@ export interface Status extends Standing {
   readonly isElectable: boolean;
 }
 
-export interface Peer extends Status {
+interface Peer extends Status {
   readonly id: ServerId;
   /** Whether it hears this server too. */
   readonly hearsUs: boolean;
