@@ -17,6 +17,7 @@ test("the time without writes is the longest gap of each fault, in which reads a
   const rest = [[Op.getData, Outcome.ok, 40] as const, [Op.setData, Outcome.info, 50] as const];
   const history = historyOf(write(5), write(12), ...rest, write(82), write(90), write(104), write(110));
   expect(timesWithoutWrites(history, [band(10, 20), band(100, 100)], 112)).toEqual([70, 6]);
+  expect(timesWithoutWrites(history, [band(1, 2), band(13, 14)], 112)).toEqual([7, 69]);
 });
 
 test("it lasts until the end if no write succeeds, and is unknown if nobody writes", () => {

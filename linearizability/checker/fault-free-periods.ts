@@ -66,7 +66,7 @@ export function timesWithoutWrites(history: History, bands: readonly Band[], unt
     const first = times.findIndex((at) => at > from);
     let longest = 0;
     for (let i = first, last = from; i >= 0 && last < end; last = times[i++]!)
-      longest = Math.max(longest, times[i]! - last);
+      longest = Math.max(longest, Math.min(end, times[i]!) - last);
     return longest;
   });
 }

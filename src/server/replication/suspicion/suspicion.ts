@@ -116,7 +116,7 @@ export class Suspicion {
     if (member.peer.done) return;
     this.#watchDisk();
     if (!port.hasHeartbeats) return;
-    port.beat(votersOf(member.quorum).filter((id) => id !== config.serverId));
+    port.beat(votersOf(member.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
     this.#watchLinks();
     if (this.#hasElectedTheDead)
       member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
@@ -238,6 +238,16 @@ export class Suspicion {
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
       isLeaderSilent: learnsFrom === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
     };
+  }
+
+  /**
+   * A leader that hears a follower on neither connection keeps the one for heartbeats, on which the follower may still
+   * learn that. A proxy would accept a new one, and carry nothing.
+   */
+  #mayBeDeafTo(id: ServerId): boolean {
+    const { member, port } = this.#options;
+    const quietBeats = port.contacts.get(id)?.linkQuietBeats ?? 0;
+    return member.roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
   }
 
   /** The quorum port refuses connections, and the election connection has ended too. */
