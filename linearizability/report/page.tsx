@@ -19,10 +19,8 @@ export function pageOf(judgement: Judgement, explanation: Explanation | null, al
     head(judgement, explanation),
     explanation !== null && violationParts(judgement, explanation, alone),
     <Charts history={judgement.history} />,
-    <div class="columns">
-      <Section title="Recovery after each fault">{recoveries(judgement)}</Section>
-      <Section title="Operations by outcome">{outcomes(judgement)}</Section>
-    </div>,
+    <Section title="Recovery after each fault">{recoveries(judgement)}</Section>,
+    <Section title="Operations by outcome">{outcomes(judgement)}</Section>,
     lanes(judgement, explanation),
     remarks(judgement, explanation),
   ]);
