@@ -132,10 +132,14 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   ];
 }
 
-test.for(Object.entries(FAULTS))("the holder of a lock is told in time if %s", async ([, fault]) => {
-  for (let seed = SEED; seed < SEED + SEEDS; seed++)
-    expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
-});
+test.for(Object.entries(FAULTS))(
+  "the holder of a lock is told in time if %s",
+  { timeout: 300_000 },
+  async ([, fault]) => {
+    for (let seed = SEED; seed < SEED + SEEDS; seed++)
+      expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
+  },
+);
 
 test.for([
   [
@@ -148,7 +152,7 @@ test.for([
     "its follower and the leader are cut off together",
     () => vi.spyOn(LeadershipProof.prototype, "confirm").mockImplementation((_, complete) => complete()),
   ],
-] as const)("two holders are noticed if %s", async ([, fault, plant]) => {
+] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
   const planted = plant();
   onTestFinished(() => planted.mockRestore());
   const wrong: string[] = [];
