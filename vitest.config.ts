@@ -1,4 +1,6 @@
-import { defineConfig } from "vitest/config";
+import { existsSync } from "node:fs";
+import { dirname, relative, resolve } from "node:path";
+import { defineConfig, type Plugin } from "vitest/config";
 import { inCheckout } from "./src/testing/support/checkout.ts";
 
 /** Tests that run the build, a browser or other software as processes. */
@@ -24,6 +26,28 @@ const MODELS = [
   "scripts/{chart-coverage,diagrams}/*.test.ts",
 ];
 
+/**
+ * Lets test files import the compiled modules in `build/`, which Node loads by itself. Simulations run about twice as fast as on modules
+ * that Vite has transformed. Watch mode and coverage need the sources.
+ */
+function fromBuild(): Plugin {
+  let needsSources = () => false;
+  return {
+    name: "from-build",
+    enforce: "pre",
+    config: () => ({ test: { server: { deps: { external: [/\/build\/.*\.js$/] } } } }),
+    configureVitest: ({ vitest }) => {
+      needsSources = () => vitest.config.watch || vitest.config.coverage.enabled;
+    },
+    resolveId(source, importer) {
+      if (needsSources() || !importer?.endsWith(".test.ts") || !/^\..*\.tsx?$/.test(source)) return null;
+      const path = relative(inCheckout("."), resolve(dirname(importer), source));
+      const built = inCheckout(`build/${path.replace(/\.tsx?$/, ".js")}`);
+      return existsSync(built) ? built : null;
+    },
+  };
+}
+
 export default defineConfig({
   // As users of the package write them; the code in docs/guide does.
   resolve: {
@@ -37,7 +61,11 @@ export default defineConfig({
   test: {
     // Projects start in alphabetical order. So the short unit tests come last, and both workers finish at the same time.
     projects: [
-      { extends: true, test: { name: "models", include: MODELS, exclude: SYSTEM } },
+      {
+        extends: true,
+        plugins: [fromBuild()],
+        test: { name: "models", include: MODELS, exclude: SYSTEM, globalSetup: "test/global-setup.ts" },
+      },
       {
         extends: true,
         test: { name: "system", include: SYSTEM, exclude: ONLY_IN_CHECK, globalSetup: "test/global-setup.ts" },

@@ -3,27 +3,11 @@ import { describe, expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
-import { configOf, World, type WorldOptions } from "./world.ts";
+import { epochOf, serving, untilReplaced } from "./leader-change.ts";
+import { configOf, World } from "./world.ts";
 
-async function serving(servers: number, options: Partial<WorldOptions> = {}) {
-  const world = new World({ seed: 1, servers, initLimit: 10, syncLimit: 5, config: "preAllocSize=64", ...options });
-  world.start();
-  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(true);
-  await world.run(100 + world.random.below(200));
-  const leader = world.leader() as SimServer;
-  return { world, leader, followers: world.servers.filter((it) => it !== leader && it.id <= servers) };
-}
-
-const epochOf = (server: SimServer | undefined): number => server?.server?.member.peer.context.newEpoch ?? 0;
 const logged = (server: SimServer, text: string): boolean =>
   server.reports.some(({ message }) => message.includes(text));
-
-/** Ms until a new leader is established. */
-async function untilReplaced(world: World, withinMs = 30_000): Promise<number> {
-  const [sinceMs, epoch] = [world.clock.nowMs, epochOf(world.leader())];
-  await world.until(() => epochOf(world.leader()) > epoch, withinMs);
-  return world.clock.nowMs - sinceMs;
-}
 
 function cutBothWays(world: World, one: SimServer, other: SimServer): void {
   world.network.cut(one.name, other.name);
@@ -273,39 +257,4 @@ test("if only one server reaches a quorum and it lacks txns, it says so, and lea
   for (const other of followers) world.network.join(hub.name, other.name);
   await world.run(25_000);
   expect([logged(hub, "Nobody can lead"), world.leader()]).toEqual([true, undefined]);
-});
-
-/** Every set of working links. A set in which the leader keeps a quorum must keep the leader; else a server with a quorum must take over. */
-describe.for([
-  { servers: 3, directed: true, parts: 1 },
-  { servers: 5, directed: false, parts: 13 },
-])("all partitions of $servers servers", ({ servers, directed, parts }) => {
-  const ids = Array.from({ length: servers }, (_, at) => at + 1);
-  const links = ids.flatMap((a) => ids.filter((b) => (directed ? a !== b : a < b)).map((b) => [a, b] as const));
-
-  // `npm run check -- partitions` takes all parts.
-  test.for(Array.from({ length: process.env["PARTITIONS"] === undefined ? 1 : parts }, (_, at) => parts - 1 - at))(
-    "part %i",
-    async (part) => {
-      const wrong: string[] = [];
-      for (let broken = part; broken < 2 ** links.length; broken += parts) {
-        const cut = links.filter((_, bit) => (broken >> bit) & 1);
-        const works = (a: number, b: number) => !cut.some((link) => link.includes(a) && link.includes(b));
-        const hasQuorum = (a: number) => ids.filter((b) => a === b || works(a, b)).length > servers / 2;
-        const { world, leader } = await serving(servers, { seed: broken });
-        for (const [a, b] of cut) {
-          world.network.cut(`s${a}`, `s${b}`);
-          if (!directed) world.network.cut(`s${b}`, `s${a}`);
-        }
-        const tookMs = await untilReplaced(world, 4000);
-        const isReplaced = tookMs < 3999;
-        const staysMs = isReplaced ? await untilReplaced(world, 2000) : 2000;
-        if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999)
-          wrong.push(
-            `leader ${leader.id}, without ${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
-          );
-      }
-      expect(wrong).toEqual([]);
-    },
-  );
 });

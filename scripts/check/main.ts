@@ -5,7 +5,7 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
 const SIMULATE = "node build/linearizability/simulation/main.js --threads 1 --from ${TEST_SEED:-1}";
-const TEST = "npx vitest run --maxWorkers=1";
+const TEST = "VITEST_MAX_WORKERS=1 npx vitest run";
 
 /** Shell commands by name. The long ones come early, so that both workers finish at about the same time. */
 const CHECKS: Readonly<Record<string, string>> = {
@@ -13,22 +13,22 @@ const CHECKS: Readonly<Record<string, string>> = {
   lint: "npx biome check --error-on-warnings",
   imports: "npx depcruise .",
   unused: "npx knip",
+  simulator: `${SIMULATE} --seeds 300`,
   models: "node build/model-tests/suite/main.js --except servers",
   servers: "node build/model-tests/suite/main.js servers",
   mutants: "node build/model-tests/suite/main.js --mutants",
+  sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
+  deployments: `DEPLOYMENTS=1 ${TEST} test/deployments`,
   paths: "node build/model-tests/conformance/paths/main.js",
-  simulator: `${SIMULATE} --seeds 300`,
   damage: `${SIMULATE} --seeds 40 --focus bit-rot`,
   recipes: `RECIPE_RUNS=25 ${TEST} simulation/recipes`,
-  deployments: `DEPLOYMENTS=1 ${TEST} test/deployments`,
-  sessions: `SESSION_SEEDS=24 ${TEST} model-tests/simulator/leases model-tests/simulator/moves`,
-  partitions: `PARTITIONS=all ${TEST} model-tests/simulator/gray-failures -t partitions`,
-  oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
-  kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,
   consumers: `CONSUMERS=1 ${TEST} test/consumers`,
+  partitions: `PARTITIONS=all ${TEST} model-tests/simulator/partitions`,
+  replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/conformance/replay/replay`,
   differential: `DIFFERENTIAL_SCRIPTS=300 ${TEST} test/differential/random`,
   parity: `PARITY_RUNS=100 ${TEST} model-tests/conformance/parity`,
-  replay: `REPLAY_WALKS=20 ${TEST} election-replay session-replay && REPLAY_WALKS=6 ${TEST} model-tests/conformance/replay/replay`,
+  kills: `LEADER_KILLS=5 ${TEST} test/ensembles/failover`,
+  oracle: `SMALL_HISTORIES=20000 ${TEST} linearizability/checker/self-test/oracle`,
 };
 
 async function passes(name: string, seed: number | undefined): Promise<boolean> {
