@@ -50,6 +50,8 @@ export class SimulatedMachine implements Machine {
   #isPaused = false;
   #isEnding = false;
   readonly #diskDelays = new Set<{ readonly ms: number; readonly isStall: boolean }>();
+  /** By the server's clock: when the last disk operation ends that a fault has delayed. */
+  #delayedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #diskErrors = new Set<{ readonly code: string }>();
   /** The process that a write has failed for; it may report that, and end. */
   #harmed: Server | null = null;
@@ -80,9 +82,16 @@ export class SimulatedMachine implements Machine {
           options.started(this, server);
         },
       },
-      diskDelayMs: () => [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs()),
+      diskDelayMs: () => {
+        const delayMs = [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs());
+        if (this.#diskDelays.size > 0) this.#delayedUntilMs = Math.max(this.#delayedUntilMs, nowMs() + delayMs);
+        return delayMs;
+      },
       report: (report) => {
-        const hasSlowDisk = this.#diskDelays.size > 0 && report.data?.["code"] === "DISK_STALLED";
+        // An operation that a fault has delayed may end long after that fault.
+        const isDelayed =
+          this.#diskDelays.size > 0 || nowMs() - Number(report.data?.["sinceMs"]) < this.#delayedUntilMs;
+        const hasSlowDisk = isDelayed && report.data?.["code"] === "DISK_STALLED";
         const hasDamage = this.#wasDamaged && ["DAMAGED", "SCRUB_FOUND_DAMAGE"].includes(String(report.data?.["code"]));
         monitor.reported(this.id, report, this.#isExcused || hasSlowDisk || hasDamage);
         options.reported(this, report);
