@@ -112,6 +112,13 @@ export class EpochFiles {
     });
   }
 
+  /** The note in currentEpoch, after the writes that are under way. */
+  get note(): string | null {
+    const last = this.#queue.findLast(({ kind }) => kind === "currentEpoch");
+    const content = this.#contents.get("currentEpoch");
+    return last === undefined ? (content === undefined ? null : parseNote(content)) : last.note;
+  }
+
   /** As it was last read or written; undefined if the file did not exist. */
   contentOf(file: string): Buffer | undefined {
     return this.#contents.get(file);

@@ -81,8 +81,6 @@ export class Storage {
   #committed = NO_ZXID;
   /** Why the files must not be used; null once they have been set aside. */
   #damage: StorageFailure | null = null;
-  /** currentEpoch has the note of a repair. */
-  #isUnderRepair = false;
   /** null until the server serves for the first time. */
   #scrubber: Scrubber | null = null;
   readonly #readers = new Set<LogReader>();
@@ -151,6 +149,10 @@ export class Storage {
     return this.#damage?.message ?? (this.#isUnderRepair ? "Its damaged files are set aside." : null);
   }
 
+  get #isUnderRepair(): boolean {
+    return this.logsTxns && this.#epochs.note === REPAIR_NOTE;
+  }
+
   /** Verifies a little of the files. To be called every half tick while everything in the tree is committed. */
   scrub(): void {
     if (this.#over || !this.logsTxns) return;
@@ -204,7 +206,6 @@ export class Storage {
   /** Writes the epoch file atomically. EPOCH_WRITTEN reports that it is durable. */
   writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
     if (this.#over) return;
-    if (kind === "currentEpoch") this.#isUnderRepair = false;
     // currentEpoch says how recent the history on the disk is. That history does not change.
     if (kind === "currentEpoch" && !this.logsTxns) return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
     this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
@@ -360,7 +361,6 @@ export class Storage {
           counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
           if (setsAside && counters !== undefined) counters.repairs++;
           this.#damage = damage;
-          this.#isUnderRepair = note === REPAIR_NOTE;
           this.#recovered(lastZxid, {
             type: "RECOVERED",
             lastZxid,
