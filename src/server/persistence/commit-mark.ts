@@ -10,7 +10,7 @@ import type { DiskClient } from "./disk-client.ts";
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 /**
- * A write for every group would cost a busy ensemble a quarter more CPU time. So there is one in this time on average.
+ * A write for every group would cost a busy ensemble a third more CPU time. So there is one in this time on average.
  * Unused ones are saved up to the second limit, for the moments when all txns are committed.
  */
 const EVERY_MS = 10;
