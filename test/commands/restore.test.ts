@@ -1,6 +1,6 @@
 /** Whatever returns a server to an earlier state ends all sessions, or is refused. */
 import { createHash } from "node:crypto";
-import { readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
@@ -96,4 +96,22 @@ describe("an earlier state", { timeout: 60_000 }, () => {
     server.start();
     await expect(server.serves()).rejects.toThrow(`zoetrope restore ${backup} --to`);
   });
+});
+
+test("cut tells how far the history of each member reaches, and advises no cut", async () => {
+  await using ensemble = await startEnsemble({ servers: 3 });
+  await using zk = connect(ensemble.addresses);
+  await zk.create("/a");
+  const last = formatZxid((await zk.setData("/a", "last")).mzxid);
+  const { directory } = await ensemble.leader();
+  const files = join(directory, "version-2");
+  await expect.poll(() => readFileSync(join(files, "lastCommitted"), "latin1")).toContain(last.slice(2));
+  await ensemble.killAll();
+  const whole = `Nothing is damaged. The history is complete up to ${last}.`;
+  expect(await zoetrope("cut", directory)).toMatchObject({ exitCode: 0, output: whole });
+  for (const name of readdirSync(files)) if (name.startsWith("log.")) rmSync(join(files, name));
+  const { exitCode, output } = await zoetrope("cut", directory);
+  expect(exitCode).toBe(1);
+  expect(output).toContain(`lastCommitted says that it had the txn ${last}`);
+  expect(output).toMatch(/This server repairs itself .* zoetrope restore/);
 });
