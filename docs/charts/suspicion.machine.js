@@ -14,6 +14,14 @@ export default createMachine({
             "target": "#suspicion.leader.leaderless"
           }
         ],
+        "LEADER_ENDED": [
+          {
+            "target": "#suspicion.leader.leaderless",
+            "actions": [
+              "role.abandon"
+            ]
+          }
+        ],
         "LEADER_WORKS": [
           {
             "target": "#suspicion.leader.trusting"
@@ -59,7 +67,29 @@ export default createMachine({
         },
         "trusting": {
           "id": "suspicion.leader.trusting",
-          "description": "The leader is heard, reaches a quorum, and has a disk that works."
+          "description": "The leader is heard, reaches a quorum, and has a disk that works.",
+          "on": {
+            "EPOCH_OVERTAKEN": [
+              {
+                "target": "#suspicion.leader.leaderless",
+                "actions": [
+                  "epoch.skip"
+                ]
+              }
+            ],
+            "OTHER_HISTORY": [
+              {
+                "target": "#suspicion.leader.threatened",
+                "actions": [
+                  "threat.report"
+                ]
+              }
+            ]
+          }
+        },
+        "threatened": {
+          "id": "suspicion.leader.threatened",
+          "description": "This server leads, and another one would win an election with a foreign history. So it stays."
         },
         "doubting": {
           "id": "suspicion.leader.doubting",

@@ -22,6 +22,7 @@ export interface Standing {
   /** Its history, as in its vote. */
   readonly currentEpoch: Epoch;
   readonly zxid: Zxid;
+  readonly acceptedEpoch: Epoch;
 }
 
 /** What a heartbeat says about its sender. A server whose leader fails it names none, even if it is that leader. */
@@ -34,7 +35,7 @@ export interface Status extends Standing {
   readonly isElectable: boolean;
 }
 
-interface Peer extends Status {
+export interface Peer extends Status {
   readonly id: ServerId;
   /** Whether it hears this server too. */
   readonly hearsUs: boolean;
@@ -52,7 +53,14 @@ export interface Outlook {
   readonly followers: readonly ServerId[] | null;
   /** For a learner: whether neither heartbeats nor packets of its leader arrive. */
   readonly isLeaderSilent: boolean;
+  /** For a follower that has just elected it: whether the leader refuses connections, and its election connection has ended. */
+  readonly hasLeaderEnded: boolean;
+  /** A later acceptedEpoch than this one is forged or damaged, and no reason to begin a new epoch. */
+  readonly lastPlausibleEpoch: number;
 }
+
+/** A server is silent after so many of its beats, unless its heartbeats have been late recently. */
+export const BEATS_OF_SILENCE = 5;
 
 /** Why a leader does not work. */
 export type Failing = "silent" | "disk" | "no quorum" | "rival";
@@ -63,6 +71,11 @@ export type Verdict =
   | { readonly type: "LEADER_MISSED"; readonly leader: ServerId; readonly failing: Failing }
   /** A quorum misses it too, or has another leader. */
   | { readonly type: "LEADER_DESERTED"; readonly leader: ServerId; readonly failing: Failing }
+  | { readonly type: "LEADER_ENDED" }
+  /** This server leads, and `server` cannot join it, because that one has accepted a later epoch. */
+  | { readonly type: "EPOCH_OVERTAKEN"; readonly server: ServerId; readonly epoch: Epoch }
+  /** This server leads, and `server` has the history of a later epoch. */
+  | { readonly type: "OTHER_HISTORY"; readonly server: ServerId; readonly epoch: Epoch }
   /** The election should end with this leader, which may be this server. */
   | { readonly type: "LEADER_APPOINTED"; readonly vote: Vote }
   /** Only this server could lead, but `ahead` have a later history, and it needs them for a quorum. */
@@ -71,19 +84,40 @@ export type Verdict =
 export function statusOf(outlook: Outlook): Status {
   const told = failingOf(outlook) === null ? outlook.own : { ...outlook.own, leader: null };
   return {
-    ...told,
     isFit: isFit(outlook),
     seesVacancy: hasQuorum(outlook, told, (server) => server.leader === null && canVote(server)),
     isElectable: isElectable(outlook),
+    ...told,
   };
 }
 
 export function verdictOf(outlook: Outlook): Verdict {
   const { leader, isLooking } = outlook.own;
+  if (outlook.hasLeaderEnded) return { type: "LEADER_ENDED" };
   if (leader === null) return isLooking ? electionVerdict(outlook) : { type: "NO_LEADER" };
   const failing = failingOf(outlook);
-  if (failing === null) return { type: "LEADER_WORKS" };
+  if (failing === null) return epochVerdict(outlook);
   return { type: isDeserted(outlook, leader) ? "LEADER_DESERTED" : "LEADER_MISSED", leader, failing };
+}
+
+/** For how many beats in a row a verdict must be drawn before it counts. */
+export function patienceFor({ peers }: Outlook, verdict: Verdict): number {
+  switch (verdict.type) {
+    case "LEADER_APPOINTED": {
+      // Votes come first, because Apache's servers take part in them. But a leader that waits for followers no longer
+      // votes, so votes may never show a quorum for it.
+      const isAwaited = peers.some(({ id, isEstablished }) => id === verdict.vote.leader && !isEstablished);
+      return isAwaited ? 2 : BEATS_OF_SILENCE;
+    }
+    // While a server restarts, it is often true for a moment that nobody can lead. And a leader whose followers have
+    // really gone on to a later epoch is replaced sooner than this.
+    case "HISTORY_ELSEWHERE":
+    case "EPOCH_OVERTAKEN":
+    case "OTHER_HISTORY":
+      return 20;
+    default:
+      return 1;
+  }
 }
 
 /** The voters with which messages pass in both directions. */
@@ -93,8 +127,10 @@ function reached({ quorum, peers }: Outlook): readonly Peer[] {
 
 /** Whether those of this server and its reached peers that meet the condition are a quorum. */
 function hasQuorum(outlook: Outlook, own: Standing, counts: (server: Standing) => boolean): boolean {
-  const ids = [{ ...own, id: outlook.self }, ...reached(outlook)].filter(counts).map(({ id }) => id);
-  return isQuorum(outlook.quorum, (id) => ids.includes(id));
+  const { self, quorum, peers } = outlook;
+  return isQuorum(quorum, (id) =>
+    id === self ? counts(own) : peers.some((peer) => peer.id === id && peer.hearsUs && counts(peer)),
+  );
 }
 
 /** A serving leader needs only the links of its followers: election ports may fail while it works. */
@@ -150,6 +186,17 @@ function isElectable(outlook: Outlook): boolean {
   const { self, quorum, own } = outlook;
   if (!mayElect(own) || !canLead(quorum, self)) return false;
   return hasQuorum(outlook, own, (server) => mayElect(server) && !isLater(server, own));
+}
+
+/** A server can have accepted an epoch that nobody has established, or a flipped bit can say so. */
+function epochVerdict({ self, own, peers, lastPlausibleEpoch }: Outlook): Verdict {
+  const isAhead = ({ hearsUs, acceptedEpoch }: Peer): boolean =>
+    hearsUs && acceptedEpoch > own.acceptedEpoch && acceptedEpoch <= lastPlausibleEpoch;
+  const ahead = own.leader === self && own.isEstablished ? peers.find(isAhead) : undefined;
+  if (ahead === undefined) return { type: "LEADER_WORKS" };
+  return ahead.currentEpoch > own.acceptedEpoch
+    ? { type: "OTHER_HISTORY", server: ahead.id, epoch: ahead.currentEpoch }
+    : { type: "EPOCH_OVERTAKEN", server: ahead.id, epoch: ahead.acceptedEpoch };
 }
 
 /** It counts only if votes do not decide the election meanwhile. */

@@ -3,11 +3,11 @@
  * (decision 13). Diagram: suspicion.
  *
  * At each beat the server draws a verdict from the heartbeats of the others (outlook.ts). The chart gets the verdicts
- * that differ from the one before, and every LEADER_DESERTED and LEADER_APPOINTED.
+ * that differ from the one before, and each of those that end a role or an election.
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
-import type { ServerId, Vote } from "../vocabulary.ts";
+import type { Epoch, ServerId, Vote } from "../vocabulary.ts";
 import type { Failing, Verdict } from "./outlook.ts";
 
 export type SuspicionEvent = Verdict | { readonly type: "DISK_STALLED" } | { readonly type: "DISK_ANSWERED" };
@@ -16,6 +16,11 @@ export type SuspicionEffect =
   | { readonly type: "doubt.report"; readonly leader: ServerId; readonly failing: Failing }
   /** Ends this server's role, as a follower or as the leader. */
   | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: Failing }
+  /** Ends the role of a follower that has not reached its leader yet. */
+  | { readonly type: "role.abandon" }
+  /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
+  | { readonly type: "epoch.skip"; readonly server: ServerId; readonly epoch: Epoch }
+  | { readonly type: "threat.report"; readonly server: ServerId; readonly epoch: Epoch }
   | { readonly type: "election.appoint"; readonly vote: Vote }
   | { readonly type: "constraint.report"; readonly ahead: readonly ServerId[] }
   | { readonly type: "stall.report" }
@@ -34,6 +39,16 @@ const about = (type: "doubt.report" | "role.end") =>
     params: ({ event }: { event: Doubt }) => ({ type, leader: event.leader, failing: event.failing }),
   }) as const;
 
+const aboutEpoch = (type: "epoch.skip" | "threat.report") =>
+  ({
+    type: "effect",
+    params: ({ event }: { event: { server: ServerId; epoch: Epoch } }) => ({
+      type,
+      server: event.server,
+      epoch: event.epoch,
+    }),
+  }) as const;
+
 const leader = suspicionSetup.createStateConfig({
   description: "What this server thinks of the leader that it has elected, which may be itself.",
   initial: "leaderless",
@@ -42,6 +57,11 @@ const leader = suspicionSetup.createStateConfig({
     LEADER_WORKS: ".trusting",
     LEADER_MISSED: { target: ".doubting", actions: about("doubt.report") },
     LEADER_DESERTED: { target: ".deserting", actions: about("doubt.report") },
+    LEADER_ENDED: {
+      target: ".leaderless",
+      description: "The server that was elected has ended before it could lead. Further calls would waste initLimit.",
+      actions: { type: "effect", params: { type: "role.abandon" } },
+    },
     LEADER_APPOINTED: {
       target: ".trusting",
       description:
@@ -55,7 +75,16 @@ const leader = suspicionSetup.createStateConfig({
   },
   states: {
     leaderless: { description: "The server has no role. It takes part in an election, or waits for its disk." },
-    trusting: { description: "The leader is heard, reaches a quorum, and has a disk that works." },
+    trusting: {
+      description: "The leader is heard, reaches a quorum, and has a disk that works.",
+      on: {
+        EPOCH_OVERTAKEN: { target: "leaderless", actions: aboutEpoch("epoch.skip") },
+        OTHER_HISTORY: { target: "threatened", actions: aboutEpoch("threat.report") },
+      },
+    },
+    threatened: {
+      description: "This server leads, and another one would win an election with a foreign history. So it stays.",
+    },
     doubting: {
       description: "The leader fails this server, which keeps its role: its own link may be the problem.",
       on: { LEADER_DESERTED: "deserting", LEADER_MISSED: {} },

@@ -266,6 +266,8 @@ const all = [
     LEADER_MISSED: record({ leader: server, failing }),
     LEADER_DESERTED: record({ leader: server, failing }),
     LEADER_APPOINTED: record({ vote }),
+    EPOCH_OVERTAKEN: record({ server, epoch }),
+    OTHER_HISTORY: record({ server, epoch }),
     HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
   }),
   samples(scrubMachine, none, { DAMAGE_FOUND: record({ damage: failure }) }),

@@ -10,7 +10,7 @@ import { type Epoch, epochOf, formatZxid, MAX_EPOCH, type Vote, type Zxid } from
  * A failed epoch takes its server about 100 ms, so this limit corresponds to a quarter of an hour of failed epochs that
  * the leader does not know of.
  */
-const MAX_EPOCHS_AHEAD = 10_000;
+export const MAX_EPOCHS_AHEAD = 10_000;
 
 /** A server without a vote may have learned of epochs that failed, one for each failed leader. */
 const MAX_EPOCHS_AHEAD_WITHOUT_VOTE = 16;

@@ -17,7 +17,6 @@ export interface Heartbeat extends Status, Comparison {
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. */
   readonly beatMs: number;
-  readonly acceptedEpoch: Epoch;
 }
 
 const FLAGS = ["isLooking", "isEstablished", "isFit", "seesVacancy", "isElectable", "hearsUs"] as const;
@@ -50,9 +49,14 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
   const [acceptedEpoch, since] = [reader.long() as Epoch, reader.long() as Zxid];
   const [agreed, differed, digest] = [reader.long() as Zxid, reader.long() as Zxid, reader.int64()];
-  const flags = Object.fromEntries(FLAGS.map((flag, bit) => [flag, (bits & (1 << bit)) !== 0]));
+  const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
   return {
-    ...(flags as Record<(typeof FLAGS)[number], boolean>),
+    isLooking: has("isLooking"),
+    isEstablished: has("isEstablished"),
+    isFit: has("isFit"),
+    seesVacancy: has("seesVacancy"),
+    isElectable: has("isElectable"),
+    hearsUs: has("hearsUs"),
     beatMs,
     disk,
     leader: leader < 0 ? null : leader,

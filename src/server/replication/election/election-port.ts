@@ -98,7 +98,7 @@ export class ElectionPort implements RoleNotifications {
   }
 
   tell(peer: ServerId, status: Omit<Heartbeat, "hearsUs" | "beatMs">): void {
-    this.channels.beat(peer, { ...status, hearsUs: this.reaches(peer), beatMs: this.#options.beatMs });
+    this.channels.beat(peer, { hearsUs: this.reaches(peer), beatMs: this.#options.beatMs, ...status });
   }
 
   connect(to: ServerId): void {
@@ -181,7 +181,7 @@ export class ElectionPort implements RoleNotifications {
     };
     if (vote !== null && implausibleVote(vote) !== null) return;
     const known = this.contacts.get(from);
-    const contact = known ?? new Contact(this.#options.beatMs);
+    const contact = known ?? new Contact(from, this.#options.beatMs);
     const isNew = known === undefined || known.isSilent;
     this.contacts.set(from, contact);
     contact.heard(heartbeat);

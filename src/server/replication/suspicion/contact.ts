@@ -2,10 +2,10 @@
  * Decides whether one other server is silent. It counts this server's own beats and reads no clock, so a pause of this
  * process is one beat, after which it has read what arrived meanwhile.
  */
+import { BEATS_OF_SILENCE, type Peer } from "../../../../spec/suspicion/outlook.ts";
+import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 
-/** A server is silent after so many of its beats, unless its heartbeats have been late recently. */
-export const BEATS_OF_SILENCE = 5;
 /** A gap of more than so many limits was an outage, which says nothing about usual delays. */
 const OUTAGE = 3;
 /** The longest gap is forgotten by half within some 350 beats. */
@@ -13,17 +13,19 @@ const FADING = 0.998;
 
 export class Contact {
   /** null before the first one. */
-  latest: Heartbeat | null = null;
+  latest: (Heartbeat & Peer) | null = null;
   /** Beats since anything has arrived on its election channel. */
   quietBeats = 0;
   /** Beats since anything has arrived on the link between leader and learner, if there is one. */
   linkQuietBeats = Number.POSITIVE_INFINITY;
+  readonly #id: ServerId;
   readonly #beatMs: number;
   #peersBeatMs = 0;
   #longestGap = 0;
   #isConnected = true;
 
-  constructor(beatMs: number) {
+  constructor(id: ServerId, beatMs: number) {
+    this.#id = id;
     this.#beatMs = beatMs;
   }
 
@@ -44,7 +46,7 @@ export class Contact {
 
   /** null: something other than a heartbeat. */
   heard(heartbeat: Heartbeat | null): void {
-    this.latest = heartbeat ?? this.latest;
+    if (heartbeat !== null) this.latest = { id: this.#id, ...heartbeat };
     this.#peersBeatMs = heartbeat?.beatMs ?? this.#peersBeatMs;
     if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit)
       this.#longestGap = Math.max(this.#longestGap, this.quietBeats);

@@ -7,8 +7,10 @@ import { standing } from "../../../../spec/peer/setup.ts";
 import { type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import { divergenceOf } from "../../../../spec/suspicion/divergence.ts";
 import {
+  BEATS_OF_SILENCE,
   type Failing,
   type Outlook,
+  patienceFor,
   type Standing,
   statusOf,
   type Verdict,
@@ -26,9 +28,8 @@ import type { ElectionRole } from "../election/election-role.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
-import { implausibleAcceptedEpoch } from "../plausibility-checks.ts";
+import { MAX_EPOCHS_AHEAD } from "../plausibility-checks.ts";
 import type { Replica } from "../replica.ts";
-import { BEATS_OF_SILENCE, type Contact } from "./contact.ts";
 
 export interface SuspicionOptions {
   readonly config: ServerConfig;
@@ -53,11 +54,8 @@ const STALLED_AFTER_MS = 2500;
 /** Fewer than a full disk needs to count as stalled, so that followers whose disks are full too have said so by then. */
 const SLOW_AFTER_BEATS = 2;
 
-/** A leader that waits for followers no longer votes, so votes may never show a quorum for it. */
-const AWAITED_AFTER_BEATS = 2;
-const OVERTAKEN_AFTER_BEATS = 20;
-/** While a server restarts, it is often true for a moment that nobody can lead. That is no reason for an alarm. */
-const CONSTRAINED_AFTER_BEATS = 20;
+/** These verdicts end a role or an election, so the chart gets each, even if the one before was the same. */
+const DECISIVE: readonly Verdict["type"][] = ["LEADER_DESERTED", "LEADER_ENDED", "LEADER_APPOINTED", "EPOCH_OVERTAKEN"];
 
 /** Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
@@ -81,11 +79,12 @@ export class Suspicion {
   /** The write that the disk was working on at the last beat, and for how many beats. */
   #write: number | null = null;
   #writeBeats = 0;
-  /** For how many beats in a row heartbeats could have decided the election. */
-  #undecidedBeats = 0;
+  /** The verdict of the last beat, and for how many beats in a row it has been drawn. */
+  #drawn = "NO_LEADER";
+  #drawnBeats = 0;
   /** When each link was last heard, as of the last beat. */
   readonly #heardMs = new WeakMap<PacketLink, number>();
-  #overtakenBeats = 0;
+  /** The last verdict that has counted. */
   #lastVerdict = "NO_LEADER";
 
   constructor(options: SuspicionOptions) {
@@ -104,10 +103,7 @@ export class Suspicion {
 
   /** The servers that are heard, and say that they have lost their history. */
   get withoutHistory(): ServerId[] {
-    const { contacts } = this.#options.port;
-    return [...contacts].flatMap(([id, { isSilent, latest }]) =>
-      !isSilent && latest?.currentEpoch === NO_EPOCH ? id : [],
-    );
+    return this.#heard.flatMap(({ id, currentEpoch }) => (currentEpoch === NO_EPOCH ? id : []));
   }
 
   /** To be called after everything that has arrived was read. */
@@ -118,77 +114,41 @@ export class Suspicion {
     if (!port.hasHeartbeats) return;
     port.beat(votersOf(member.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
     this.#watchLinks();
-    if (this.#hasElectedTheDead)
-      member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
     member.roles.leader?.pingLearners((sid) => port.contacts.has(sid));
-    const verdict = this.#afterVotes(verdictOf(this.#outlook()));
-    const isNews =
-      verdict.type !== this.#lastVerdict || verdict.type === "LEADER_DESERTED" || verdict.type === "LEADER_APPOINTED";
+    const verdict = this.#verdict(this.#outlook());
+    const isNews = verdict.type !== this.#lastVerdict || DECISIVE.includes(verdict.type);
     this.#lastVerdict = verdict.type;
     if (isNews) this.chart.send(verdict);
     this.#compareTrees();
-    this.#compareEpochs();
     this.tell(port.contacts.keys());
-  }
-
-  #compareTrees(): void {
-    const { member, port, replica } = this.#options;
-    if (!member.peer.state.endsWith(".broadcast")) return;
-    const peers = [...port.contacts].flatMap(([id, { isSilent, latest }]) =>
-      !isSilent && latest?.isEstablished ? { ...latest, id } : [],
-    );
-    const zxid = divergenceOf(member.quorum, replica.comparison, peers);
-    if (zxid !== null) member.peer.send({ type: "TREE_DIFFERS", zxid });
-  }
-
-  /**
-   * A server can have accepted an epoch that nobody has established, or a flipped bit can say so. A leader that fails,
-   * because others have really gone on to that epoch, is replaced before this counts.
-   */
-  #compareEpochs(): void {
-    const { member, port, report } = this.#options;
-    const own = member.peer.context.acceptedEpoch;
-    const isAhead = ({ isSilent, latest }: Contact): boolean =>
-      !isSilent &&
-      latest?.hearsUs === true &&
-      latest.acceptedEpoch > own &&
-      implausibleAcceptedEpoch(latest.acceptedEpoch, own, true) === null;
-    const works = member.peer.matches("leading.broadcast") && this.chart.matches("leader.trusting");
-    const ahead = works ? [...port.contacts].find(([, contact]) => isAhead(contact)) : undefined;
-    this.#overtakenBeats = ahead === undefined ? 0 : this.#overtakenBeats + 1;
-    if (ahead === undefined || this.#overtakenBeats < OVERTAKEN_AFTER_BEATS) return;
-    const [server, { acceptedEpoch: epoch, currentEpoch }] = [ahead[0], ahead[1].latest!];
-    if (currentEpoch > own) {
-      const message =
-        "A server has the history of a later epoch, as if it alone had been restored from a backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
-      if (this.#overtakenBeats === OVERTAKEN_AFTER_BEATS)
-        report({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch: currentEpoch } });
-      return;
-    }
-    const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
-    report({ level: "warn", message, data: { server, epoch } });
-    member.peer.send({ type: "EPOCH_OVERTAKEN", epoch });
   }
 
   /** Sends a heartbeat to these servers. */
   tell(peers: Iterable<ServerId>): void {
-    const { member, port, replica } = this.#options;
-    const { acceptedEpoch } = member.peer.context;
-    const status = { ...statusOf(this.#outlook()), ...replica.comparison, acceptedEpoch };
+    const { port, replica } = this.#options;
+    const status = Object.assign(statusOf(this.#outlook()), replica.comparison);
     for (const id of peers) port.tell(id, status);
   }
 
-  /** Votes come first, because Apache's servers take part in them. They need less time than a silence. */
-  #afterVotes(verdict: Verdict): Verdict {
-    const isAboutElection = verdict.type === "LEADER_APPOINTED" || verdict.type === "HISTORY_ELSEWHERE";
-    this.#undecidedBeats = isAboutElection ? this.#undecidedBeats + 1 : 0;
-    return isAboutElection && this.#undecidedBeats < this.#patienceFor(verdict) ? { type: "NO_LEADER" } : verdict;
+  /** The latest heartbeats of the servers that are not silent. */
+  get #heard() {
+    return [...this.#options.port.contacts.values()].filter((it) => !it.isSilent && it.latest).map((it) => it.latest!);
   }
 
-  #patienceFor(verdict: Verdict): number {
-    if (verdict.type !== "LEADER_APPOINTED") return CONSTRAINED_AFTER_BEATS;
-    const isAwaited = this.#options.port.contacts.get(verdict.vote.leader)?.latest?.isEstablished === false;
-    return isAwaited ? AWAITED_AFTER_BEATS : BEATS_OF_SILENCE;
+  #verdict(outlook: Outlook): Verdict {
+    const verdict = verdictOf(outlook);
+    this.#drawnBeats = verdict.type === this.#drawn ? this.#drawnBeats + 1 : 1;
+    this.#drawn = verdict.type;
+    if (this.#drawnBeats >= patienceFor(outlook, verdict)) return verdict;
+    return { type: outlook.own.leader === null ? "NO_LEADER" : "LEADER_WORKS" };
+  }
+
+  #compareTrees(): void {
+    const { member, replica } = this.#options;
+    if (!member.peer.state.endsWith(".broadcast")) return;
+    const peers = this.#heard.filter(({ isEstablished }) => isEstablished);
+    const zxid = divergenceOf(member.quorum, replica.comparison, peers);
+    if (zxid !== null) member.peer.send({ type: "TREE_DIFFERS", zxid });
   }
 
   #watchDisk(): void {
@@ -231,12 +191,12 @@ export class Suspicion {
       self: config.serverId,
       quorum,
       own,
-      peers: [...contacts].flatMap(([id, { isSilent, latest }]) =>
-        isSilent || latest === null ? [] : { ...latest, id },
-      ),
+      peers: this.#heard,
       others: port.channels.peers.filter((id) => contacts.get(id)?.latest == null && port.reaches(id)),
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
       isLeaderSilent: learnsFrom === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
+      hasLeaderEnded: this.#hasLeaderEnded,
+      lastPlausibleEpoch: own.acceptedEpoch + MAX_EPOCHS_AHEAD,
     };
   }
 
@@ -250,8 +210,7 @@ export class Suspicion {
     return member.roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
   }
 
-  /** The quorum port refuses connections, and the election connection has ended too. */
-  get #hasElectedTheDead(): boolean {
+  get #hasLeaderEnded(): boolean {
     const { member, port } = this.#options;
     const { leader, connectAttempts } = member.peer.context;
     if (leader === null || connectAttempts === 0 || !CONNECTING.some((state) => member.peer.matches(state)))
@@ -272,13 +231,15 @@ export class Suspicion {
     const { peer } = this.#options.member;
     const hasRole = ["leading", "following", "observing"].some((role) => peer.matches(role));
     const disk = this.#writeBeats >= SLOW_AFTER_BEATS ? "slow" : "works";
+    const isLooking = this.#isLooking;
     return {
-      leader: hasRole && !this.#isLooking ? peer.context.leader : null,
-      isLooking: this.#isLooking,
+      leader: hasRole && !isLooking ? peer.context.leader : null,
+      isLooking,
       isEstablished: peer.state.endsWith(".broadcast"),
       disk: this.isDiskStalled ? "stalled" : disk,
       currentEpoch: peer.context.currentEpoch,
       zxid: standing(peer.context),
+      acceptedEpoch: peer.context.acceptedEpoch,
     };
   }
 
@@ -293,13 +254,28 @@ export class Suspicion {
       case "role.end":
         counters.leaderDesertions++;
         return this.#endRole(effect.failing);
+      case "role.abandon":
+        return member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+      case "epoch.skip": {
+        const { server, epoch } = effect;
+        const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
+        report({ level: "warn", message, data: { server, epoch } });
+        this.#drawnBeats = 0;
+        return member.peer.send({ type: "EPOCH_OVERTAKEN", epoch });
+      }
+      case "threat.report": {
+        const { server, epoch } = effect;
+        const message =
+          "A server has the history of a later epoch, as if it alone had been restored from a backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
+        return report({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
+      }
       case "election.appoint": {
         counters.leaderAppointments++;
         const data = { leader: effect.vote.leader };
         report({ level: "info", message: "heartbeats have decided the election", data });
         if (member.peer.matches("following"))
           member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
-        this.#undecidedBeats = 0;
+        this.#drawnBeats = 0;
         if (member.election?.chart.matches("looking"))
           member.election.chart.send({ type: "APPOINTED", vote: effect.vote });
         return;

@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import type { ServerId } from "../../../../spec/vocabulary.ts";
+import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
+import { Contact } from "./contact.ts";
+
+/** After heartbeats with these gaps, in beats of 100 ms: how many beats it takes until the server is silent. */
+function limitAfter(gaps: readonly number[], beatMs = 100): number {
+  const contact = new Contact(1 as ServerId, 100);
+  for (const gap of gaps) {
+    for (let beat = 0; beat < gap; beat++) contact.beat();
+    contact.heard({ beatMs } as Heartbeat);
+  }
+  let beats = 0;
+  for (; !contact.isSilent; beats++) contact.beat();
+  return beats;
+}
+
+test("a server is silent after five beats, or after twice its longest recent gap", () => {
+  expect([limitAfter([1, 1]), limitAfter([1, 4, 1]), limitAfter([4, ...Array(400).fill(1)])]).toEqual([5, 8, 5]);
+});
+
+test("an outage says nothing about usual delays", () => {
+  expect(limitAfter([1, 750, 1])).toBe(5);
+});
+
+test("a server that beats more slowly gets five of its own beats", () => {
+  expect(limitAfter([1], 400)).toBe(20);
+});
