@@ -159,6 +159,38 @@ test("a vote for a server that cannot lead does not wait for ever, since Apache'
   expect(await world.until(() => [1, 2, 3].includes(world.leader()?.id ?? 0), 45_000)).toBe(true);
 });
 
+test("nobody adopts the vote for a server that says that it reaches no quorum", async () => {
+  const { world, leader } = await serving(5);
+  for (const id of [2, 3, 5]) cutBothWays(world, world.server(4), world.server(id));
+  await world.run(12_000);
+  leader.crash(false);
+  const { election } = world.server(1).server!.member;
+  expect(await world.until(() => election!.chart.context.proposal.leader === 4, 3000)).toBe(false);
+  expect(world.leader()?.id).toBe(3);
+});
+
+test("if the server that was elected ends before it leads, the others do not wait for its silence", async () => {
+  const { world, leader } = await serving(5);
+  const others = [1, 2, 3].map((id) => world.server(id));
+  leader.crash(false);
+  await world.until(
+    () =>
+      others.some(({ server }) => server!.member.peer.matches("following")) &&
+      others.some(({ server }) => server!.member.peer.context.leader === 4),
+    1000,
+  );
+  world.server(4).crash(false);
+  expect(await world.until(() => world.leader()?.id === 3, 400)).toBe(true);
+});
+
+test("a leader that hears nothing keeps the election connections on which it can say so", async () => {
+  const { world, leader, followers } = await serving(3);
+  for (const follower of followers) world.network.cut(follower.name, leader.name);
+  const connections = leader.peers.size;
+  await world.run(900);
+  expect(leader.peers.size).toBe(connections);
+});
+
 test("with zoetrope.suspectAfter=0, a frozen leader is replaced after syncLimit", async () => {
   const { world, leader } = await serving(3, { config: "zoetrope.suspectAfter=0" });
   leader.pause();

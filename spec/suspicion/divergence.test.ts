@@ -21,6 +21,9 @@ const SERVERS: Server[] = DIGESTS.flatMap((digests) =>
   ),
 );
 
+/** A leader that is none of the three, as for an observer. */
+const FOURTH: Server = { digests: DIGESTS[1]!, applied: TXNS };
+
 const digestAt = ({ digests }: Server, zxid: Zxid): bigint => digests[TXNS.indexOf(zxid)]!;
 
 function comparisonOf(server: Server, leaders: readonly Server[]): Comparison {
@@ -36,12 +39,12 @@ function* verdicts() {
   for (const own of SERVERS)
     for (const [at, one] of SERVERS.entries())
       for (const other of SERVERS.slice(at))
-        for (const first of [own, one, other])
+        for (const first of [own, one, other, FOURTH])
           for (const second of [own, one, other]) {
             const leaders = [first, first, second];
             const peers = [one, other].map((peer, n) => ({ id: IDS[n + 1]!, ...comparisonOf(peer, leaders) }));
             const zxid = divergenceOf(QUORUM, comparisonOf(own, leaders), peers);
-            yield { own, one, other, peers, hasOneLeader: first === second, zxid };
+            yield { own, one, other, peers, hasOneLeader: first === second && first !== FOURTH, zxid };
           }
 }
 

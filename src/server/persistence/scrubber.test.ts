@@ -1,0 +1,134 @@
+/** The scrubber among random appends, commits, snapshots and purges, with one disk operation at a time. */
+import { expect, test } from "vitest";
+import { Random } from "../../testing/random.ts";
+import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
+
+const SEEDS = Array.from({ length: 150 }, (_, at) => at + 1);
+/** Log files have so many txns. */
+const CONFIG = { snapCount: 4 };
+
+class Run {
+  readonly random: Random;
+  readonly server: StorageHarness;
+  #appended = 0;
+  #applied = 0;
+
+  constructor(seed: number) {
+    this.random = new Random(seed);
+    this.server = StorageHarness.fresh(CONFIG, seed);
+  }
+
+  /** The tree lags behind the log, as a follower's does. */
+  step(): void {
+    const { random, server } = this;
+    const { storage, database, disk } = server;
+    if (random.chance(0.1)) this.#append();
+    if (random.chance(0.1) && this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
+    if (random.chance(0.01)) storage.snapshot("count");
+    if (random.chance(0.01)) storage.purge();
+    storage.scrub();
+    for (let steps = random.below(4); steps > 0; steps--) disk.step();
+  }
+
+  run(steps: number, isOver = () => false): void {
+    for (let left = steps; left > 0 && !isOver(); left--) this.step();
+  }
+
+  /** Gets a leader's tree, with these many txns that this server has never logged. */
+  synchronize(missed: number): void {
+    const { storage, database } = this.server;
+    this.#appended += missed;
+    while (this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
+    storage.snapshot("sync");
+    this.server.settle();
+  }
+
+  /** Flips a bit in one of the newer logs or snapshots, or removes it. */
+  damage(): void {
+    const { random, server } = this;
+    server.settle();
+    const area = random.chance(0.7) ? "log" : "snap";
+    const files = [...server.disk.files(area)].filter(([name]) => /^(log|snapshot)\.[0-9a-f]+$/.test(name));
+    const [name, content] = random.pick(files.slice(-3));
+    const at = random.below(content.findLastIndex((byte) => byte !== 0));
+    if (random.chance(0.3)) server.disk.remove(area, name);
+    else server.disk.put(area, name, Buffer.from(content).fill(content[at]! ^ 4, at, at + 1));
+  }
+
+  #append(): void {
+    const { zxid, entry } = createTxn(++this.#appended);
+    this.server.storage.append(zxid, entry);
+    this.server.storage.flush();
+  }
+}
+
+test("after a repair, or some rounds without a finding, a restart has every txn", () => {
+  let repairs = 0;
+  for (const seed of SEEDS) {
+    const run = new Run(seed);
+    const { server } = run;
+    run.run(150);
+    run.damage();
+    const isRepaired = () => server.told.includes("SCRUB_REPAIRED");
+    run.run(1500, isRepaired);
+    repairs += Number(isRepaired());
+    const { durable } = server.storage;
+    const again = server.restarted(CONFIG);
+    expect(again.failure, `seed ${seed}`).toBeUndefined();
+    expect(again.lastZxid, `seed ${seed}`).toBeGreaterThanOrEqual(durable);
+    const txns = Array.from({ length: again.lastZxid! }, (_, at) => createTxn(at + 1).txn);
+    expect(again.treeState, `seed ${seed}`).toBe(treeAfter(txns));
+  }
+  expect(repairs).toBeGreaterThan(SEEDS.length / 2);
+});
+
+test("whole files give no finding, also with a leader's snapshots among them", () => {
+  for (const seed of SEEDS) {
+    const run = new Run(seed);
+    for (let round = 0; round < 6; round++) {
+      run.run(40 + run.random.below(40));
+      run.synchronize(run.random.below(3));
+    }
+    expect(
+      run.server.reports.filter(({ level }) => level !== "info"),
+      `seed ${seed}`,
+    ).toEqual([]);
+  }
+});
+
+test("a gap between two logs is found", () => {
+  const server = StorageHarness.fresh(CONFIG);
+  for (let zxid = 1; zxid <= 10; zxid++) server.logDurably(zxid, zxid);
+  server.disk.remove("log", "log.5");
+  for (let step = 0; step < 40; step++) {
+    server.storage.scrub();
+    server.settle();
+  }
+  expect(server.reports.map(({ data }) => data?.["cause"])).toContain("LOG_GAP");
+});
+
+test("a snapshot that is written again while it is being verified gives no finding", () => {
+  const first = StorageHarness.fresh(CONFIG);
+  first.logDurably(1, 3);
+  first.takeSnapshot();
+  const server = first.restarted({ digestEnabled: false });
+  for (let step = 0; step < 60; step++) {
+    server.settle();
+    if (step === 20) server.takeSnapshot();
+    server.storage.scrub();
+  }
+  expect(server.told).not.toContain("SCRUB_FOUND_DAMAGE");
+});
+
+test("a recovery waits for the file that is being set aside", () => {
+  const server = StorageHarness.fresh(CONFIG);
+  server.logDurably(1, 3);
+  server.disk.remove("snap", "snapshot.0");
+  const isRenaming = () => server.effects.some((it) => it.type === "disk.rename" && it.to.startsWith("damaged-"));
+  while (!isRenaming()) if (!server.disk.step()) server.storage.scrub();
+  const effects = server.effects.length;
+  server.storage.recover();
+  expect(server.effects).toHaveLength(effects);
+  server.settle();
+  expect(server.lastZxid).toBe(3);
+});
