@@ -147,6 +147,7 @@ export class Server implements OperatedServer {
       config: storageConfig(config),
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestMs(),
+      timer: (delayMs) => timer("snapshot", delayMs),
       stepped,
       tracer,
       counters: this.counters,
@@ -320,6 +321,8 @@ export class Server implements OperatedServer {
       case "purge":
         effects.push({ type: "timer.set", id, delayMs: this.config.purgeIntervalHours * MS_PER_HOUR });
         return this.storage.purge();
+      case "snapshot":
+        return this.storage.resumeSnapshot();
       case NEXT_TURN:
         return;
       case LEASE_DEADLINE:

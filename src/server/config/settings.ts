@@ -56,7 +56,8 @@ export interface Settings
   readonly leaderServes: boolean;
   /** Whether this server logs its txns; only an observer may do without. */
   readonly syncEnabled: boolean;
-  readonly snapCount: number;
+  /** null: the size of the tree decides too. */
+  readonly snapCount: number | null;
   readonly preAllocSizeBytes: number;
   readonly commitLogCount: number;
   readonly forceSync: boolean;

@@ -80,9 +80,9 @@ export interface StorageConfig {
   readonly separateLogDir: boolean;
   /**
    * Txns after which a snapshot is due. The actual number is chosen at random between half and all of it, so that the
-   * servers of an ensemble do not all write at once.
+   * servers of an ensemble do not all write at once. null: DEFAULT_SNAP_COUNT, and more if the log is still small beside the tree.
    */
-  readonly snapCount: number;
+  readonly snapCount: number | null;
   /** Log size in bytes after which a snapshot is due, randomized in the same way. */
   readonly snapSizeLimitBytes: number;
   /** Bytes by which a log file is extended at a time; 0 = no preallocation. */
@@ -111,10 +111,12 @@ export interface StorageConfig {
   readonly appliesOnlyCommitted: boolean;
 }
 
+export const DEFAULT_SNAP_COUNT = 100_000;
+
 export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
   epochFiles: true,
   separateLogDir: false,
-  snapCount: 100_000,
+  snapCount: null,
   snapSizeLimitBytes: 4 * 2 ** 30,
   preAllocSizeBytes: 64 * 2 ** 20,
   snapRetainCount: 3,

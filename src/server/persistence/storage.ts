@@ -13,10 +13,12 @@ import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Database } from "../tree/database.ts";
+import { snapshotBytesOf } from "../tree/tree-snapshotter.ts";
 import { CommitMark } from "./commit-mark.ts";
 import { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
 import { cutLogAfter } from "./log/log-cut.ts";
+import { RECORD_OVERHEAD_BYTES } from "./log/log-format.ts";
 import { LogReader } from "./log/log-reader.ts";
 import { LogWriter } from "./log/log-writer.ts";
 import { Purge } from "./purge.ts";
@@ -24,6 +26,7 @@ import { Recovery } from "./recovery.ts";
 import { Scrubber } from "./scrubber.ts";
 import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
 import {
+  DEFAULT_SNAP_COUNT,
   type EpochKind,
   type LogReading,
   type LogVisitor,
@@ -56,6 +59,8 @@ export interface StorageOptions {
   readonly mayRepair?: () => boolean;
   readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
+  /** Asks for a call of `resumeSnapshot` after this time. Without it, snapshots do not pause. */
+  readonly timer?: (delayMs: number) => void;
   /** Receives measurements. */
   readonly counters?: StorageCounters;
 }
@@ -65,6 +70,14 @@ export interface StorageListener {
   appended(upTo: Zxid): void;
   fact(fact: RareFact): void;
 }
+
+/**
+ * Unless snapCount is set, a snapshot waits until the log has between half and all of this share of its size. So a write
+ * pays for a few nodes of a snapshot whatever the size of the tree, and a restart replays less than it loads.
+ */
+const LOG_SHARE = 0.5;
+/** With slices of 2 ms, a snapshot then takes less than a fifth of the event loop's time. */
+const SNAPSHOT_PAUSE_MS = 8;
 
 export class Storage {
   /** Whether appended txns and received snapshots are written. If not, `append` is never answered. */
@@ -88,6 +101,7 @@ export class Storage {
   /** A recovery requested while another one is under way. Only the outcome of the last one is reported. */
   #recoverAgain: { readonly truncateTo: Zxid | null } | null = null;
   #replayedCount = 0;
+  #replayedBytes = 0;
   #snapshot: SnapshotWriter | null = null;
   #purge: Purge | null = null;
   /** A purge was requested or cancelled during a recovery and starts after it. */
@@ -95,6 +109,8 @@ export class Storage {
   /** A snapshot is due when the log contains this many txns or this many bytes. */
   #dueTxns = 0;
   #dueBytes = 0;
+  /** The count of txns decides only if the log has this share of a snapshot's size. */
+  #leastShare = 0;
   /** Recovery has finished, so txns may be appended. */
   #ready = false;
   /** Storage has failed or was closed. */
@@ -111,6 +127,7 @@ export class Storage {
     this.#log = new LogWriter({
       disk: this.disk,
       config,
+      txnsPerFile: config.snapCount ?? DEFAULT_SNAP_COUNT,
       environment,
       earliestMs: options.earliestMs ?? (() => environment.monotonicMs()),
       report,
@@ -251,10 +268,21 @@ export class Storage {
     return this.disk.isFull;
   }
 
-  /** Whether enough was logged since the last snapshot; the caller then calls `snapshot("count")`. */
+  /** Whether enough was logged since the last snapshot. */
   get snapshotDue(): boolean {
     if (!this.#ready || !this.logsTxns || this.#snapshot !== null || this.#recovery !== null) return false;
-    return this.#log.txns > this.#dueTxns || this.#log.bytes > this.#dueBytes;
+    const { txns, bytes } = this.#log;
+    if (bytes > this.#dueBytes) return true;
+    return txns > this.#dueTxns && bytes >= this.#leastShare * snapshotBytesOf(this.#options.database);
+  }
+
+  /** Nobody waits for such a snapshot, so it pauses between its slices. */
+  snapshotIfDue(): void {
+    if (this.snapshotDue) this.snapshot("count", true);
+  }
+
+  resumeSnapshot(): void {
+    if (!this.#over) this.#snapshot?.resume();
   }
 
   /**
@@ -263,7 +291,7 @@ export class Storage {
    * - sync: the database came from a leader (SNAP) and replaces the history on disk. A running snapshot is abandoned,
    *   txns in the log after the database's zxid are removed, and later appends are written after that.
    */
-  snapshot(reason: SnapshotReason): void {
+  snapshot(reason: SnapshotReason, isPaced = false): void {
     if (this.#over) return;
     const { config, database } = this.#options;
     assert(this.#ready && this.#recovery === null, "Snapshots are taken only after recovery.");
@@ -276,8 +304,8 @@ export class Storage {
     this.#drawThresholds();
     if (reason === "sync") return this.#replaceHistory();
     if (this.#snapshot !== null) return;
-    this.#log.roll();
-    this.#startSnapshot("count", config.digestEnabled, (failure) => this.#snapshotFailed(failure));
+    this.#log.snapshotBegins();
+    this.#startSnapshot("count", config.digestEnabled, isPaced, (failure) => this.#snapshotFailed(failure));
   }
 
   /** Gives up the running snapshot, if there is one. Another is due with the next txn. */
@@ -285,6 +313,7 @@ export class Storage {
     if (this.#snapshot === null) return;
     this.#abandonSnapshot(() => {});
     this.#dueTxns = 0;
+    this.#leastShare = 0;
   }
 
   /**
@@ -342,6 +371,7 @@ export class Storage {
     const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
     this.#committed = NO_ZXID;
     this.#replayedCount = 0;
+    this.#replayedBytes = 0;
     const sinceMs = environment.monotonicMs();
     this.#recovery = new Recovery(
       {
@@ -354,6 +384,7 @@ export class Storage {
         report,
         replayed: (txn, entry) => {
           this.#replayedCount += 1;
+          this.#replayedBytes += entry.length + RECORD_OVERHEAD_BYTES;
           replayed?.(txn, entry);
         },
         settle: (settled) => this.#settle(settled),
@@ -384,7 +415,7 @@ export class Storage {
     this.#recovery = null;
     this.#ready = true;
     // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
-    this.#log.start(lastZxid, this.#replayedCount);
+    this.#log.start(lastZxid, this.#replayedCount, this.#replayedBytes);
     const again = this.#recoverAgain;
     this.#recoverAgain = null;
     if (again !== null) this.#recover(again.truncateTo);
@@ -442,21 +473,32 @@ export class Storage {
     });
     // Without a digest: the leader's tree changed while it was sent, and the last zxid that it may contain is unknown
     // here.
-    this.#abandonSnapshot(() => this.#startSnapshot("sync", false, (failure) => this.#fail(failure)));
+    this.#abandonSnapshot(() => this.#startSnapshot("sync", false, false, (failure) => this.#fail(failure)));
   }
 
-  #startSnapshot(reason: SnapshotReason, digestEnabled: boolean, failed: (failure: StorageFailure) => void): void {
+  #startSnapshot(
+    reason: SnapshotReason,
+    digestEnabled: boolean,
+    isPaced: boolean,
+    failed: (failure: StorageFailure) => void,
+  ): void {
     const { database, environment, counters } = this.#options;
-    const sinceMs = environment.monotonicMs();
+    let sinceMs = environment.monotonicMs();
     const snapshot = new SnapshotWriter({
       disk: this.disk,
       database,
       environment,
       digestEnabled,
+      pauses: (writtenBytes) => {
+        const pauses = isPaced && this.#pauses(writtenBytes);
+        // Operators take a long snapshottime for a slow disk, so pauses do not count.
+        if (pauses) sinceMs += SNAPSHOT_PAUSE_MS;
+        return pauses;
+      },
       whenLogDurable: (callback) => this.#log.whenDurable(this.#log.lastAppended, callback),
       done: (zxid) => {
         this.#snapshot = null;
-        counters?.snapshotMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
         this.#scrubber?.snapshotTaken(zxid);
         this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
       },
@@ -465,6 +507,14 @@ export class Storage {
     });
     this.#snapshot = snapshot;
     snapshot.start();
+  }
+
+  /** A snapshot does not pause while the log grows so fast that the next one would be due before its end. */
+  #pauses(writtenBytes: number): boolean {
+    const { timer } = this.#options;
+    if (timer === undefined || this.#log.bytes > (writtenBytes * LOG_SHARE) / 2) return false;
+    timer(SNAPSHOT_PAUSE_MS);
+    return true;
   }
 
   /** The server continues without this snapshot: the older ones and the log are still complete. */
@@ -503,7 +553,8 @@ export class Storage {
   #drawThresholds(): void {
     const { config, environment } = this.#options;
     const share = 0.5 + environment.random() / 2;
-    this.#dueTxns = Math.floor(config.snapCount * share);
+    this.#dueTxns = Math.floor((config.snapCount ?? DEFAULT_SNAP_COUNT) * share);
+    this.#leastShare = config.snapCount === null ? LOG_SHARE * share : 0;
     this.#dueBytes = Math.floor(config.snapSizeLimitBytes * share);
   }
 }

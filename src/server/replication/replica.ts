@@ -145,7 +145,7 @@ export class Replica implements RoleState {
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
     if (!database.exact) this.#storage.postponeSnapshot();
-    else if (this.#storage.snapshotDue) this.#storage.snapshot("count");
+    else this.#storage.snapshotIfDue();
   }
 
   /** A mismatch alone is only reported, once: the leader may be the one that is wrong (spec/suspicion/divergence.ts). */

@@ -51,6 +51,11 @@ const STAT_ORDER = [
   PZXID + 1,
 ];
 
+/** About the size of a snapshot of the tree. */
+export function snapshotBytesOf({ approximateDataSize, nodeCount }: Database): number {
+  return approximateDataSize + nodeCount * FIXED_NODE_BYTES;
+}
+
 export class TreeSnapshotter implements TreeCursor {
   /** The database's lastProcessedZxid when the snapshot started: replay continues after it. */
   readonly zxid: Zxid;

@@ -73,6 +73,8 @@ export class StorageHarness {
   readonly effects: DiskEffect[] = [];
   /** Time in ms that each reading of the clock takes, which simulates a slow processor. */
   msPerLook = 0;
+  /** How often a snapshot has paused. Tests resume it. */
+  pauses = 0;
   #nowMs = 0;
 
   constructor(disk: FakeDisk, config: Partial<StorageConfig> = {}, random: () => number = () => 0.5) {
@@ -97,6 +99,7 @@ export class StorageHarness {
         wallMs: () => BEGINNING_MS,
         random,
       },
+      timer: () => this.pauses++,
       config: { ...SMALL_STORAGE, ...config },
     });
     disk.attach((input) => this.storage.disk.input(input));

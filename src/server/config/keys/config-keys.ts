@@ -56,7 +56,7 @@ export const DEFAULTS: Settings = {
   localSessionsUpgradingEnabled: false,
   leaderServes: true,
   syncEnabled: true,
-  snapCount: 100_000,
+  snapCount: null,
   preAllocSizeBytes: 65_536 * 1024,
   commitLogCount: 500,
   forceSync: true,

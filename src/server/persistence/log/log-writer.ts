@@ -22,6 +22,8 @@ const GROW_BEFORE_BYTES = 4096;
 export interface LogWriterOptions {
   readonly disk: DiskClient;
   readonly config: Pick<StorageConfig, "preAllocSizeBytes" | "forceSync" | "fsyncWarningThresholdMs">;
+  /** The next group begins a new file if the present one has so many txns. */
+  readonly txnsPerFile: number;
   readonly counters: StorageCounters | null;
   readonly environment: Environment;
   /** Earliest monotonic time in ms at which the present disk result can have been ready. */
@@ -42,6 +44,7 @@ export interface ActiveLog {
 interface Group {
   bytes: Buffer;
   used: number;
+  txns: number;
   firstZxid: Zxid;
   lastZxid: Zxid;
 }
@@ -68,7 +71,8 @@ export class LogWriter {
   readonly #whenIdle: (() => void)[] = [];
   #stopped = false;
   #waiting: { readonly zxid: Zxid; readonly callback: () => void }[] = [];
-  /** Txns in the log since `roll` was last called, or not in a snapshot at the start. */
+  #txnsInFile = 0;
+  /** Txns and their bytes since the last snapshot began. */
   txns = 0;
   bytes = 0;
   /** Bytes of txns that are not durable yet. */
@@ -79,12 +83,12 @@ export class LogWriter {
   }
 
   /**
-   * Called after recovery: the log contains entries up to `zxid`, of which `txns` are not in a snapshot. The next entry
+   * Called after recovery: the log contains entries up to `zxid`, of which `txns` with `bytes` are not in a snapshot. The next entry
    * starts a new file.
    */
-  start(zxid: Zxid, txns: number): void {
+  start(zxid: Zxid, txns: number, bytes: number): void {
     assert(!this.#underWay && this.#holds === 0, "Recovery waits for what is being written.");
-    this.#restart(zxid, txns);
+    this.#restart(zxid, txns, bytes);
   }
 
   /**
@@ -94,7 +98,7 @@ export class LogWriter {
    */
   replaceHistory(zxid: Zxid, idle: () => void): void {
     this.#waiting.length = 0;
-    this.#restart(zxid, 0);
+    this.#restart(zxid, 0, 0);
     this.#holds += 1;
     this.#underWayIsStale = this.#underWay;
     if (this.#underWay) this.#whenIdle.push(idle);
@@ -126,6 +130,7 @@ export class LogWriter {
     if (group.used === 0) group.firstZxid = zxid;
     group.used = putRecord(group.bytes, group.used, entry);
     group.lastZxid = zxid;
+    group.txns += 1;
     this.#lastAppended = zxid;
     this.unwritten += size;
     if (this.unwritten > MOST_UNWRITTEN_BYTES && this.#options.disk.isFull) this.#giveUp();
@@ -140,11 +145,15 @@ export class LogWriter {
     else this.#write();
   }
 
+  snapshotBegins(): void {
+    this.txns = 0;
+    this.bytes = 0;
+    this.roll();
+  }
+
   /** Starts a new file with the next group, named after its first zxid. */
   roll(): void {
     const file = this.#file;
-    this.txns = 0;
-    this.bytes = 0;
     if (file === null) return;
     const { disk, report } = this.#options;
     const length = this.#end;
@@ -187,7 +196,7 @@ export class LogWriter {
     this.#whenIdle.length = 0;
   }
 
-  #restart(zxid: Zxid, txns: number): void {
+  #restart(zxid: Zxid, txns: number, bytes: number): void {
     this.#full.length = 0;
     this.#gathering = emptyGroup();
     this.#flushWanted = false;
@@ -196,7 +205,7 @@ export class LogWriter {
     this.#lastWritten = zxid;
     this.#durable = zxid;
     this.txns = txns;
-    this.bytes = 0;
+    this.bytes = bytes;
     this.unwritten = 0;
   }
 
@@ -206,6 +215,7 @@ export class LogWriter {
 
   #write(): void {
     const { disk, config, environment } = this.#options;
+    if (this.#txnsInFile >= this.#options.txnsPerFile) this.roll();
     const group = this.#takeGroup();
     const name = this.#file ?? logName(group.firstZxid);
     const bytes = [group.bytes.subarray(0, group.used)];
@@ -213,9 +223,11 @@ export class LogWriter {
       this.#file = name;
       this.#end = 0;
       this.#size = 0;
+      this.#txnsInFile = 0;
       bytes.unshift(logHeader());
     }
     this.#lastWritten = group.lastZxid;
+    this.#txnsInFile += group.txns;
     const offset = this.#end;
     this.#end += group.used + (bytes.length === 1 ? 0 : LOG_HEADER_BYTES);
     this.#underWay = true;
@@ -314,5 +326,5 @@ export class LogWriter {
 const EMPTY = Buffer.alloc(0);
 
 function emptyGroup(): Group {
-  return { bytes: EMPTY, used: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
+  return { bytes: EMPTY, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
 }

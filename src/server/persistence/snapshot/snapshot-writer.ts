@@ -30,6 +30,8 @@ export interface SnapshotWriterOptions {
   readonly database: Database;
   readonly environment: Environment;
   readonly digestEnabled: boolean;
+  /** Asked after each slice, with the size so far. If true, the next slice waits for `resume`. */
+  readonly pauses?: (writtenBytes: number) => boolean;
   /** Calls back once everything in the log up to now is durable. */
   readonly whenLogDurable: (callback: () => void) => void;
   readonly done: (zxid: Zxid) => void;
@@ -50,6 +52,7 @@ export class SnapshotWriter {
   #offset = 0;
   #synced = 0;
   #sum = ADLER_START;
+  #isPaused = false;
   #over = false;
 
   constructor(options: SnapshotWriterOptions) {
@@ -63,6 +66,12 @@ export class SnapshotWriter {
     const header = snapshotHeader();
     this.#sum = adler32(this.#sum, header, 0, header.length);
     this.#slice([header]);
+  }
+
+  resume(): void {
+    if (!this.#isPaused || this.#over) return;
+    this.#isPaused = false;
+    this.#slice([]);
   }
 
   /** Stops writing. Removes what is on the disk and then calls `removed`, unless the disk fails. */
@@ -85,7 +94,12 @@ export class SnapshotWriter {
       size += part.length;
     } while (!this.#source.ended && size < database.sliceBytes && environment.monotonicMs() < until);
     if (this.#source.ended) this.#last(bytes);
-    else this.#write(bytes, this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => this.#slice([]));
+    else this.#write(bytes, this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => this.#sliceWritten());
+  }
+
+  #sliceWritten(): void {
+    this.#isPaused = this.#options.pauses?.(this.#offset) ?? false;
+    if (!this.#isPaused) this.#slice([]);
   }
 
   #last(bytes: Buffer[]): void {

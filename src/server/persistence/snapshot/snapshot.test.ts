@@ -81,6 +81,68 @@ describe("a snapshot", () => {
     expect(server.storage.snapshotDue).toBe(false);
   });
 
+  test("of a large tree waits for a log of comparable size, unless snapCount is set", { timeout: 120_000 }, () => {
+    const first = StorageHarness.fresh({ snapCount: null });
+    first.logDurably(1, 24, 1_000_000);
+    first.takeSnapshot();
+    let zxid = 25;
+    const write = (server: StorageHarness, count: number): boolean => {
+      for (let left = count; left > 0; left--) {
+        const { entry, txn } = setDataTxn(zxid++, 1, 0);
+        server.storage.append(txn.zxid, entry);
+        if (left % 10_000 === 1) server.logDurably(1, 0);
+      }
+      return server.storage.snapshotDue;
+    };
+    // The limits are 75,000 txns and three eighths of 24 MB; a record has 60 bytes.
+    expect(write(first, 120_000)).toBe(false);
+    // A learner that lacks a few txns gets them from the log only if the files are small.
+    expect(first.names("log")).toHaveLength(3);
+    expect(first.restarted({ snapCount: 100_000 }).storage.snapshotDue).toBe(true);
+    const again = first.restarted({ snapCount: null });
+    expect([again.storage.snapshotDue, write(again, 40_000)]).toEqual([false, true]);
+  });
+
+  describe("that is due", () => {
+    function paused(): StorageHarness {
+      const server = StorageHarness.fresh({ snapCount: 10 });
+      server.database.sliceBytes = 1000;
+      server.logDurably(1, 20, 1000);
+      server.storage.snapshotIfDue();
+      server.settle();
+      expect([server.pauses, server.last("SNAPSHOT_TAKEN")]).toEqual([1, undefined]);
+      return server;
+    }
+
+    function resume(server: StorageHarness): void {
+      server.storage.resumeSnapshot();
+      server.settle();
+    }
+
+    test("pauses after each slice", () => {
+      const server = paused();
+      for (let resumed = 0; resumed < server.pauses; resumed++) resume(server);
+      expect([server.pauses >= 19, server.last("SNAPSHOT_TAKEN")?.zxid]).toEqual([true, 20]);
+    });
+
+    test("does not pause while the log grows quickly", () => {
+      const server = paused();
+      server.logDurably(21, 30, 1000);
+      resume(server);
+      expect([server.pauses, server.last("SNAPSHOT_TAKEN")?.zxid]).toEqual([1, 20]);
+    });
+
+    test.for(["close", "recover", "postponeSnapshot"] as const)("writes nothing if %s comes in a pause", (call) => {
+      const server = paused();
+      server.storage[call]();
+      server.settle();
+      const effects = server.effects.length;
+      resume(server);
+      const files = server.names("snap").filter((name) => !name.includes("Epoch"));
+      expect([server.effects.length, files]).toEqual([effects, ["snapshot.0"]]);
+    });
+  });
+
   test("is also due after a certain number of bytes in the log", () => {
     const server = StorageHarness.fresh({ snapSizeLimitBytes: 4000 });
     server.logDurably(1, 1, 2900);
