@@ -45,8 +45,13 @@ const BUSY = [
 const MIB = 2 ** 20;
 /** The sum of all memory limits, and the same amount for garbage that V8 has not collected yet. */
 const MOST_GROWTH_BYTES = 1024 * MIB;
-/** The speed of the disk must not influence the result. */
-const SETTINGS = ["forceSync=no", "maxClientCnxns=0"];
+/** Neither the speed of the disk nor the memory of the machine must influence the result. */
+const SETTINGS = [
+  "forceSync=no",
+  "maxClientCnxns=0",
+  `zoetrope.clientMemory=${512 * MIB}`,
+  `zoetrope.watchMemory=${256 * MIB}`,
+];
 const [adminPort, metricsPort] = (await freePorts(2)) as [number, number];
 const HTTP = [
   "admin.enableServer=true",

@@ -4,7 +4,9 @@
  */
 import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
+import { totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { getHeapStatistics } from "node:v8";
 import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../../server/config/config.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere } from "../disk/files.ts";
@@ -21,9 +23,15 @@ export function loadConfig(
   properties: ReadonlyMap<string, string> = new Map(),
   text = readText(file, "configuration"),
 ): ParsedConfig {
-  const parsed = parseConfig(text, file, readText, properties, loadModule);
+  const parsed = parseConfig(text, file, readText, properties, loadModule, ownMemory());
   if (parsed.config.standalone) return parsed;
   return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
+}
+
+/** The limit of the cgroup counts, if there is one. */
+function ownMemory() {
+  const processBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  return { processBytes, heapBytes: getHeapStatistics().heap_size_limit };
 }
 
 export function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {

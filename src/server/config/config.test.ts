@@ -38,7 +38,7 @@ describe("a standard zoo.cfg", () => {
       dataLogDir: "/var/lib/zoetrope",
       connectToLearnerMasterLimitTicks: 10,
       maxClientCnxns: 60,
-      snapCount: 100_000,
+      snapCount: null,
       preAllocSizeBytes: 65_536 * 1024,
       forceSync: true,
       fourLetterWordWhitelist: ["srvr"],
@@ -296,7 +296,7 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
     ["digest.enabled=1", { digestEnabled: false }, "true or false", "false"],
     ["maxClientCnxns=-1", { maxClientCnxns: 0 }, "a whole number of at least 0 (0 = no limit)", "0"],
     ["tickTime=-5", { tickTimeMs: 3000 }, "a whole number of at least 1 (ms)", "the default"],
-    ["snapCount=many", { snapCount: 100_000 }, "a whole number of at least 2 (txns)", "the default"],
+    ["snapCount=many", { snapCount: null }, "a whole number of at least 2 (txns)", "the default"],
     ["preAllocSize=8", { preAllocSizeBytes: 65_536 }, "a whole number of KiB from 64 to 2097151", "64"],
     [
       "jute.maxbuffer=1M",
@@ -489,4 +489,19 @@ describe("a separate file with the dynamic configuration", () => {
       "zoo.cfg line 6: server.1=… is wrong; expected it in dyn.",
     );
   });
+});
+
+test.for([
+  [256, 176, [128, 96, 64]],
+  [1024, 560, [420, 315, 256]],
+  [65_536, 4144, [2000, 1500, 512]],
+] as const)("the limits follow a memory of %i MiB and a heap of %i MiB, unless they are set", ([all, heap, limits]) => {
+  const memory = { processBytes: all * 2 ** 20, heapBytes: heap * 2 ** 20 };
+  const limitsOf = (lines: string) => {
+    const text = `dataDir=/d\nclientPort=1\n${lines}`;
+    const { config } = parseConfig(text, "zoo.cfg", undefined, undefined, undefined, memory);
+    return [config.clientMemoryBytes, config.watchMemoryBytes, config.learnerMemoryBytes].map((it) => it / 2 ** 20);
+  };
+  expect(limitsOf("")).toEqual(limits);
+  expect(limitsOf("zoetrope.clientMemory=2097152")[0]).toBe(2);
 });

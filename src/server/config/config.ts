@@ -11,6 +11,7 @@ import { MAX_CONFIGURATION_CHARACTERS, type Membership } from "./ensemble/member
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
 import { DEFAULTS, isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
+import { budgetsFor, type Memory } from "./keys/limit-keys.ts";
 import { type PropertyEntry, parseProperties, type ReadFile } from "./properties.ts";
 import { type AuthProvider, type LoadModule, loadAuthProviders } from "./security/auth-providers.ts";
 import {
@@ -91,14 +92,17 @@ const MIN_SNAP_RETAIN_COUNT = 3;
 class Draft {
   readonly file: string;
   readonly text: string;
-  readonly settings: MutableSettings = { ...DEFAULTS };
+  readonly settings: MutableSettings;
+  readonly #defaults: Settings;
   readonly serverLines = new ServerLines();
   readonly warnings: string[] = [];
   /** Those of the command line, and each key of the file with `zookeeper.` before it, as in Apache's process. */
   readonly properties = new Map<string, string>();
   readonly #lines = new Map<string, number>();
 
-  constructor(file: string, text: string) {
+  constructor(file: string, text: string, defaults: Settings) {
+    this.#defaults = defaults;
+    this.settings = { ...defaults };
     this.file = file;
     this.text = text;
   }
@@ -144,7 +148,7 @@ class Draft {
   }
 
   #apply(rule: KeyRule, place: Place, key: string, value: string): void {
-    const outcome = rule.apply(this.settings, value, DEFAULTS);
+    const outcome = rule.apply(this.settings, value, this.#defaults);
     const shown = rule.secret ? "…" : value;
     if (outcome === "wrong") throw new ConfigError(place, key, shown, rule.expected);
     if (outcome !== "taken")
@@ -197,6 +201,7 @@ const noFiles = (file: string): never => {
 
 /**
  * @param properties Java system properties, as set by `-Dzookeeper.admin.serverPort=8081`
+ * @param memory decides the defaults of the limits for clients and learners; without it they are fixed
  * @throws ConfigError, and errors of `readFile`
  */
 export function parseConfig(
@@ -205,8 +210,9 @@ export function parseConfig(
   readFile: ReadFile = noFiles,
   properties: ReadonlyMap<string, string> = new Map(),
   loadModule: LoadModule = noFiles,
+  memory: Memory | null = null,
 ): ParsedConfig {
-  const draft = new Draft(file, text);
+  const draft = new Draft(file, text, { ...DEFAULTS, ...(memory && budgetsFor(memory)) });
   draft.takeProperties(properties);
   for (const entry of parseProperties(text)) draft.take(entry);
   const { dynamicConfigFile } = draft.settings;
@@ -256,7 +262,7 @@ export function problemOfConfiguration(text: string, settings: ConfigurationSett
   if (text.length > MAX_CONFIGURATION_CHARACTERS)
     return `the new configuration has more than ${MAX_CONFIGURATION_CHARACTERS} characters`;
   if (text.includes("\\")) return "the new configuration contains a backslash, which has another meaning in a file";
-  const draft = new Draft("the new configuration", text);
+  const draft = new Draft("the new configuration", text, DEFAULTS);
   Object.assign(draft.settings, settings);
   try {
     draft.takeConfiguration(draft.file, text);

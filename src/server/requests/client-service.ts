@@ -86,6 +86,8 @@ export class ClientService {
       event: (watcher, type, path) => notifications.missed(watcher, type, path),
       watchesTooMuch: (watcher) =>
         void notifications.overflowed.set(watcher, "its watches take too much memory (zoetrope.watchMemory)"),
+      watchesMuch: (watcher, bytes) =>
+        this.#connections.warn(watcher, "A client's watches take most of zoetrope.watchMemory", bytes),
       refused: (connection, reason, bytes) =>
         this.#connections.warn(connection, `A request is refused: ${reason}`, bytes),
     });
@@ -96,6 +98,7 @@ export class ClientService {
     });
     this.memory = new ClientMemory({
       limitBytes: config.clientMemoryBytes,
+      report,
       connections: () => this.#connections.all.values(),
       watchBytes: (connection) => this.watches.bytesOf(connection),
       disconnect: (connection, reason, bytes) => this.#connections.disconnect(connection, reason, bytes),

@@ -61,6 +61,9 @@ const MIB = 2 ** 20;
 /** A learner sends a client's identities with each write, and a leader accepts no packet with many more. */
 const MOST_IDENTITIES = 60_000;
 
+/** A Map holds 2^24 keys at most, and fewer watched paths than that fit into this. */
+const MOST_CLIENT_BYTES = 2000 * MIB;
+
 export const BUDGET_DEFAULTS: BudgetSettings = {
   clientMemoryBytes: 512 * MIB,
   watchMemoryBytes: 256 * MIB,
@@ -69,6 +72,24 @@ export const BUDGET_DEFAULTS: BudgetSettings = {
   maxEphemeralBytes: 32 * MIB,
   learnerMemoryBytes: 512 * MIB,
 };
+
+/** In bytes: what the machine or the container gives to the process, and the limit of its JavaScript heap. */
+export interface Memory {
+  readonly processBytes: number;
+  readonly heapBytes: number;
+}
+
+/** The defaults of a real process. Watched paths are in the heap, and the other half of the memory is for the tree. */
+export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetSettings> {
+  const inMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
+  const clientMemoryBytes = inMiB(Math.min(processBytes / 2, heapBytes * 0.75, MOST_CLIENT_BYTES));
+  const learnerBytes = Math.max(64 * MIB, inMiB(processBytes / 4));
+  return {
+    clientMemoryBytes,
+    watchMemoryBytes: inMiB(clientMemoryBytes * 0.75),
+    learnerMemoryBytes: Math.min(learnerBytes, BUDGET_DEFAULTS.learnerMemoryBytes),
+  };
+}
 
 export const BUDGET_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["zoetrope.clientMemory", key("clientMemoryBytes", integerFrom(MIB, "bytes"))],

@@ -16,6 +16,7 @@ import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/w
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
+import { WARNING_SHARE } from "../scheduler/client-memory.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import { findMultiRead } from "./answer-size.ts";
 
@@ -32,6 +33,8 @@ export interface ReadsOptions {
   event(watcher: ClientConnection, type: EventType, path: string): void;
   /** Called when the watcher's watches use more memory than allowed. */
   watchesTooMuch(watcher: ClientConnection): void;
+  /** Called once for a connection whose watches come near that limit. */
+  watchesMuch(connection: ClientConnection, bytes: number): void;
   /** Called when a request is refused because its answer would have about so many bytes. */
   refused(connection: ClientConnection, reason: string, bytes: number): void;
 }
@@ -49,6 +52,7 @@ export class Reads {
   readonly #counters: ServerCounters;
   readonly #options: ReadsOptions;
   readonly #watchMemoryBytes: number;
+  readonly #warned = new WeakSet<ClientConnection>();
   readonly #maxListBytes: number;
   /** If the present answer is a long list: the node whose children it lists. */
   #listed: Znode | null = null;
@@ -323,7 +327,11 @@ export class Reads {
   }
 
   #checkWatches(connection: ClientConnection): void {
-    if (this.#watches.bytesOf(connection) > this.#watchMemoryBytes) this.#options.watchesTooMuch(connection);
+    const bytes = this.#watches.bytesOf(connection);
+    if (bytes < WARNING_SHARE * this.#watchMemoryBytes) return;
+    if (!this.#warned.has(connection)) this.#options.watchesMuch(connection, bytes);
+    this.#warned.add(connection);
+    if (bytes > this.#watchMemoryBytes) this.#options.watchesTooMuch(connection);
   }
 
   /** As for any other event, clients that may not read the node are not notified. */

@@ -1,3 +1,4 @@
+import type { Reporter } from "../../../common/io/environment.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 
@@ -6,6 +7,10 @@ export const BYTES_BETWEEN_LOOKS = 16 * 2 ** 20;
 const MS_BETWEEN_LOOKS = 20;
 /** Memory of a waiting request, in addition to the copy of its record. */
 const PENDING_REQUEST_BYTES = 256;
+/** The log warns when this share of a limit is used. */
+export const WARNING_SHARE = 0.8;
+/** It warns again only if the use has been below this share meanwhile. */
+const CALM_SHARE = 0.6;
 
 export interface ClientMemoryOptions {
   readonly limitBytes: number;
@@ -13,6 +18,7 @@ export interface ClientMemoryOptions {
   /** Memory used by the connection's watches, including their paths. */
   watchBytes(connection: ClientConnection): number;
   disconnect(connection: ClientConnection, reason: string, bytes: number): void;
+  readonly report: Reporter;
 }
 
 /** Limits the memory that all clients use together. Above the limit, the client that uses most is disconnected. */
@@ -21,6 +27,7 @@ export class ClientMemory {
   traffic = 0;
   readonly #options: ClientMemoryOptions;
   #lookedMs = 0;
+  #hasWarned = false;
 
   constructor(options: ClientMemoryOptions) {
     this.#options = options;
@@ -41,9 +48,16 @@ export class ClientMemory {
 
   look(): void {
     this.traffic = 0;
-    const { limitBytes, connections, disconnect } = this.#options;
+    const { limitBytes, connections, disconnect, report } = this.#options;
     const readers = new Map<Buffer, number>();
-    let excess = this.#sum(readers).totalBytes - limitBytes;
+    const { totalBytes, largestBytes } = this.#sum(readers);
+    if (!this.#hasWarned && totalBytes >= WARNING_SHARE * limitBytes) {
+      const message =
+        "Clients use most of zoetrope.clientMemory. At the limit, the one that uses most is disconnected.";
+      report({ level: "warn", message, data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes } });
+    }
+    this.#hasWarned = totalBytes >= (this.#hasWarned ? CALM_SHARE : WARNING_SHARE) * limitBytes;
+    let excess = totalBytes - limitBytes;
     if (excess <= 0) return;
     const accounts = Array.from(connections(), (connection) => {
       const { sharedList: list } = connection;

@@ -386,6 +386,20 @@ describe("limits of memory:", () => {
     });
   });
 
+  test("the log warns once before a limit of memory acts", () => {
+    const server = new StandaloneServer({ watchMemoryBytes: 4 * MIB, clientMemoryBytes: 4 * MIB });
+    const client = server.connect();
+    for (let i = 0; i < 40; i++) {
+      client.ask(...op.exists(`/${i}${"x".repeat(100_000)}`, true));
+      server.service.memory.look();
+    }
+    expect(client.closed).toBe(false);
+    expect(server.reports.filter(({ level }) => level === "warn").map(({ message }) => message)).toEqual([
+      "A client's watches take most of zoetrope.watchMemory",
+      expect.stringContaining("Clients use most of zoetrope.clientMemory"),
+    ]);
+  });
+
   test("the client that uses the most memory is disconnected", () => {
     const server = new StandaloneServer({ clientMemoryBytes: 7 * MIB });
     const clients = Array.from({ length: 6 }, () => server.connect());

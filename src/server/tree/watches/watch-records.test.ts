@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { Random } from "../../../testing/random.ts";
 import { WatchRecords } from "./watch-records.ts";
 
 test("records are not compacted while their paths would take long to copy", () => {
@@ -14,4 +15,29 @@ test("records are not compacted while their paths would take long to copy", () =
   expect(records.isMostlyUnused).toBe(false);
   for (const record of long) records.remove(record);
   expect(records.isMostlyUnused).toBe(true);
+});
+
+test("every record is found while the table grows and shrinks, and a path counts once", () => {
+  const random = new Random(1);
+  const records = new WatchRecords();
+  const watchers = Array.from({ length: 20 }, () => ({}));
+  const expected = new Map<string, number>();
+  for (let step = 0; step < 30_000; step++) {
+    const [at, path] = [random.below(watchers.length), `/${1000 + random.below(400)}`];
+    const record = expected.get(`${at}${path}`) ?? 0;
+    if (records.find(watchers[at]!, path) !== record) expect.fail(`step ${step}: ${at} ${path}`);
+    if (record === 0) expected.set(`${at}${path}`, records.ensure(watchers[at]!, path));
+    else if (expected.delete(`${at}${path}`)) records.remove(record);
+  }
+  const bytes = watchers.reduce<number>((sum, watcher) => sum + records.bytesOf(watcher), 0);
+  expect(bytes).toBe(32 * expected.size + (96 + 5) * [...records.paths()].length);
+});
+
+test("a path counts for its oldest watcher, and twice if its characters are wide", () => {
+  const records = new WatchRecords();
+  const watchers = [{}, {}, {}];
+  const [oldest] = watchers.map((watcher) => records.ensure(watcher, "/€uro"));
+  expect(watchers.map((watcher) => records.bytesOf(watcher))).toEqual([138, 32, 32]);
+  records.remove(oldest!);
+  expect(watchers.map((watcher) => records.bytesOf(watcher))).toEqual([0, 138, 32]);
 });

@@ -1,6 +1,7 @@
 /**
  * Watch registrations as records of integers: each is in the list of its path and in the list of its watcher, and is
- * found through a hash of the pair. A registration takes 36 bytes; a watched path takes a string and two words.
+ * found through a hash of the pair. A registration takes 32 bytes. The table grows by one bucket with each record (Litwin's
+ * linear hashing) and records are in pages, so no registration has to wait until millions are copied.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -8,14 +9,20 @@ import { TextMap } from "../store/text-map.ts";
 
 /** Offsets in a record, in words. Record 0 means none. */
 const PATH = 0;
+/** The watcher's number, and below it the bits of the registration. */
 const WATCHER = 1;
-const BITS = 2;
+/** The first record of the bucket that has this record's number. It has nothing to do with the rest of the record. */
+const BUCKET = 2;
 const NEXT_OF_PATH = 3;
 const PREVIOUS_OF_PATH = 4;
 const NEXT_OF_WATCHER = 5;
 const PREVIOUS_OF_WATCHER = 6;
 const NEXT_IN_BUCKET = 7;
 const RECORD_BITS = 3;
+const KIND_BITS = 4;
+const KINDS = (1 << KIND_BITS) - 1;
+const PAGE_BITS = 10;
+const IN_PAGE = (1 << PAGE_BITS) - 1;
 
 /** Allocates numbers and reuses those that were freed. */
 class Numbers {
@@ -31,20 +38,23 @@ class Numbers {
   }
 }
 
-/** Estimated size of a record, the path's entries in the lists and the map, and the path's text. */
-const BYTES_OF_RECORD = 128;
+const BYTES_OF_RECORD = 4 << RECORD_BITS;
+/** A string's header, and its entries in a Map and two arrays, which are two thirds full on average. */
+const BYTES_OF_PATH = 96;
 
-function bytesOfWatch(path: string): number {
-  return BYTES_OF_RECORD + path.length;
+/** V8 needs two bytes for each character if one of them is not in Latin-1. */
+function bytesOfPath(path: string): number {
+  return BYTES_OF_PATH + path.length * (/[\u0100-\uffff]/.test(path) ? 2 : 1);
 }
 
+const newPage = () => new Int32Array(1 << (PAGE_BITS + RECORD_BITS));
+
 export class WatchRecords<W extends object> {
-  #words = new Int32Array(64 << RECORD_BITS);
-  /** Number of records, in use or free, including record 0. */
+  readonly #pages = [newPage()];
+  /** Number of records, in use or free, including record 0. It is also the number of buckets. */
   #records = 1;
   #freeRecord = 0;
   count = 0;
-  #buckets = new Int32Array(64);
   readonly #pathNumbers = new Numbers();
   readonly #numberOfPath = new TextMap<number>();
   readonly #paths: (string | null)[] = [];
@@ -56,9 +66,7 @@ export class WatchRecords<W extends object> {
   readonly #firstOfWatcher: number[] = [];
   /** Per watcher: the last event for which it was collected. */
   readonly #gathered: number[] = [];
-  /**
-   * Per watcher: memory used by its records and their paths. A path with several watchers is counted for each of them.
-   */
+  /** Per watcher: memory used by its records, and by the paths that it has watched for longer than any other. */
   readonly #bytes: number[] = [];
   #gathering = 0;
 
@@ -68,19 +76,20 @@ export class WatchRecords<W extends object> {
   }
 
   bits(record: number): number {
-    return this.#words[(record << RECORD_BITS) + BITS]!;
+    return this.#word(record, WATCHER) & KINDS;
   }
 
+  /** `bits` is less than 16. */
   setBits(record: number, bits: number): void {
-    this.#words[(record << RECORD_BITS) + BITS] = bits;
+    this.#set(record, WATCHER, (this.#word(record, WATCHER) & ~KINDS) | bits);
   }
 
   watcher(record: number): W {
-    return this.#watchers[this.#words[(record << RECORD_BITS) + WATCHER]!]!;
+    return this.#watchers[this.#watcherOf(record)]!;
   }
 
   path(record: number): string {
-    return this.#paths[this.#words[(record << RECORD_BITS) + PATH]!]!;
+    return this.#paths[this.#word(record, PATH)]!;
   }
 
   firstOfPath(path: string): number {
@@ -89,7 +98,7 @@ export class WatchRecords<W extends object> {
   }
 
   nextOfPath(record: number): number {
-    return this.#words[(record << RECORD_BITS) + NEXT_OF_PATH]!;
+    return this.#word(record, NEXT_OF_PATH);
   }
 
   firstOfWatcher(watcher: W): number {
@@ -98,7 +107,7 @@ export class WatchRecords<W extends object> {
   }
 
   nextOfWatcher(record: number): number {
-    return this.#words[(record << RECORD_BITS) + NEXT_OF_WATCHER]!;
+    return this.#word(record, NEXT_OF_WATCHER);
   }
 
   /** Starts a new event: `gatherOnce` is then true once per watcher. */
@@ -107,7 +116,7 @@ export class WatchRecords<W extends object> {
   }
 
   gatherOnce(record: number): boolean {
-    const watcher = this.#words[(record << RECORD_BITS) + WATCHER]!;
+    const watcher = this.#watcherOf(record);
     if (this.#gathered[watcher] === this.#gathering) return false;
     this.#gathered[watcher] = this.#gathering;
     return true;
@@ -120,13 +129,12 @@ export class WatchRecords<W extends object> {
 
   /** Number of paths or watchers that have a record with one of these bits. Takes a few ms per million records. */
   countDistinct(what: "paths" | "watchers", mask: number): number {
-    const words = this.#words;
-    const field = what === "paths" ? PATH : WATCHER;
     const seen = new Uint8Array(this.#records);
     let count = 0;
-    for (let at = 0; at < this.#records << RECORD_BITS; at += 1 << RECORD_BITS) {
-      if ((words[at + BITS]! & mask) === 0 || seen[words[at + field]!] === 1) continue;
-      seen[words[at + field]!] = 1;
+    for (let record = 1; record < this.#records; record++) {
+      const number = what === "paths" ? this.#word(record, PATH) : this.#watcherOf(record);
+      if ((this.bits(record) & mask) === 0 || seen[number] === 1) continue;
+      seen[number] = 1;
       count++;
     }
     return count;
@@ -148,18 +156,22 @@ export class WatchRecords<W extends object> {
   }
 
   remove(record: number): void {
-    const words = this.#words;
-    const at = record << RECORD_BITS;
-    const path = words[at + PATH]!;
-    const watcher = words[at + WATCHER]!;
+    const path = this.#word(record, PATH);
+    const watcher = this.#watcherOf(record);
     this.#removeFromBucket(record, path, watcher);
-    this.#bytes[watcher]! -= bytesOfWatch(this.#paths[path]!);
-    if (this.#unlink(at, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path)) this.#forgetPath(path);
-    if (this.#unlink(at, NEXT_OF_WATCHER, PREVIOUS_OF_WATCHER, this.#firstOfWatcher, watcher)) {
+    this.#bytes[watcher]! -= BYTES_OF_RECORD;
+    if (this.#word(record, NEXT_OF_PATH) === 0) {
+      const bytes = bytesOfPath(this.#paths[path]!);
+      const heir = this.#word(record, PREVIOUS_OF_PATH);
+      this.#bytes[watcher]! -= bytes;
+      if (heir !== 0) this.#bytes[this.#watcherOf(heir)]! += bytes;
+    }
+    if (this.#unlink(record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path)) this.#forgetPath(path);
+    if (this.#unlink(record, NEXT_OF_WATCHER, PREVIOUS_OF_WATCHER, this.#firstOfWatcher, watcher)) {
       this.#forgetWatcher(watcher);
     }
-    words[at + BITS] = 0;
-    words[at + NEXT_IN_BUCKET] = this.#freeRecord;
+    this.setBits(record, 0);
+    this.#set(record, NEXT_IN_BUCKET, this.#freeRecord);
     this.#freeRecord = record;
     this.count--;
   }
@@ -178,6 +190,18 @@ export class WatchRecords<W extends object> {
       for (const record of records.reverse()) copy.setBits(copy.ensure(watcher, this.path(record)), this.bits(record));
     }
     return copy;
+  }
+
+  #word(record: number, field: number): number {
+    return this.#pages[record >>> PAGE_BITS]![((record & IN_PAGE) << RECORD_BITS) + field]!;
+  }
+
+  #set(record: number, field: number, value: number): void {
+    this.#pages[record >>> PAGE_BITS]![((record & IN_PAGE) << RECORD_BITS) + field] = value;
+  }
+
+  #watcherOf(record: number): number {
+    return this.#word(record, WATCHER) >>> KIND_BITS;
   }
 
   #numberWatcher(watcher: W): number {
@@ -217,98 +241,84 @@ export class WatchRecords<W extends object> {
   }
 
   #findPair(watcher: number, path: number): number {
-    const words = this.#words;
-    let record = this.#buckets[this.#bucketOf(watcher, path)]!;
-    while (record !== 0) {
-      const at = record << RECORD_BITS;
-      if (words[at + WATCHER] === watcher && words[at + PATH] === path) return record;
-      record = words[at + NEXT_IN_BUCKET]!;
-    }
-    return 0;
+    let record = this.#word(this.#bucketOf(watcher, path), BUCKET);
+    while (record !== 0 && (this.#watcherOf(record) !== watcher || this.#word(record, PATH) !== path))
+      record = this.#word(record, NEXT_IN_BUCKET);
+    return record;
   }
 
   #insert(watcher: number, path: number): number {
-    if (this.count === this.#buckets.length) this.#growBuckets();
     const record = this.#takeRecord();
-    const words = this.#words;
-    const at = record << RECORD_BITS;
-    words[at + PATH] = path;
-    words[at + WATCHER] = watcher;
-    words[at + BITS] = 0;
-    this.#link(at, record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path);
-    this.#link(at, record, NEXT_OF_WATCHER, PREVIOUS_OF_WATCHER, this.#firstOfWatcher, watcher);
-    const bucket = this.#bucketOf(watcher, path);
-    words[at + NEXT_IN_BUCKET] = this.#buckets[bucket]!;
-    this.#buckets[bucket] = record;
-    this.#bytes[watcher]! += bytesOfWatch(this.#paths[path]!);
+    this.#bytes[watcher]! += BYTES_OF_RECORD + (this.#firstOfPath[path] === 0 ? bytesOfPath(this.#paths[path]!) : 0);
+    this.#set(record, PATH, path);
+    this.#set(record, WATCHER, watcher << KIND_BITS);
+    this.#link(record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path);
+    this.#link(record, NEXT_OF_WATCHER, PREVIOUS_OF_WATCHER, this.#firstOfWatcher, watcher);
+    this.#addToBucket(record);
     this.count++;
     return record;
   }
 
-  #link(at: number, record: number, next: number, previous: number, heads: number[], list: number): void {
-    const words = this.#words;
+  #link(record: number, next: number, previous: number, heads: number[], list: number): void {
     const first = heads[list]!;
-    words[at + next] = first;
-    words[at + previous] = 0;
-    if (first !== 0) words[(first << RECORD_BITS) + previous] = record;
+    this.#set(record, next, first);
+    this.#set(record, previous, 0);
+    if (first !== 0) this.#set(first, previous, record);
     heads[list] = record;
   }
 
   /** Returns true if the list is now empty. */
-  #unlink(at: number, next: number, previous: number, heads: number[], list: number): boolean {
-    const words = this.#words;
-    const after = words[at + next]!;
-    const before = words[at + previous]!;
-    if (after !== 0) words[(after << RECORD_BITS) + previous] = before;
-    if (before !== 0) words[(before << RECORD_BITS) + next] = after;
+  #unlink(record: number, next: number, previous: number, heads: number[], list: number): boolean {
+    const after = this.#word(record, next);
+    const before = this.#word(record, previous);
+    if (after !== 0) this.#set(after, previous, before);
+    if (before !== 0) this.#set(before, next, after);
     else heads[list] = after;
     return heads[list] === 0;
   }
 
+  #addToBucket(record: number): void {
+    const bucket = this.#bucketOf(this.#watcherOf(record), this.#word(record, PATH));
+    this.#set(record, NEXT_IN_BUCKET, this.#word(bucket, BUCKET));
+    this.#set(bucket, BUCKET, record);
+  }
+
   #removeFromBucket(record: number, path: number, watcher: number): void {
-    const words = this.#words;
-    const next = words[(record << RECORD_BITS) + NEXT_IN_BUCKET]!;
+    const next = this.#word(record, NEXT_IN_BUCKET);
     const bucket = this.#bucketOf(watcher, path);
-    let here = this.#buckets[bucket]!;
-    if (here === record) {
-      this.#buckets[bucket] = next;
-      return;
-    }
-    while (words[(here << RECORD_BITS) + NEXT_IN_BUCKET] !== record) {
+    let here = this.#word(bucket, BUCKET);
+    if (here === record) return this.#set(bucket, BUCKET, next);
+    while (this.#word(here, NEXT_IN_BUCKET) !== record) {
       assert(here !== 0, "A registration is in its bucket.");
-      here = words[(here << RECORD_BITS) + NEXT_IN_BUCKET]!;
+      here = this.#word(here, NEXT_IN_BUCKET);
     }
-    words[(here << RECORD_BITS) + NEXT_IN_BUCKET] = next;
+    this.#set(here, NEXT_IN_BUCKET, next);
   }
 
   #bucketOf(watcher: number, path: number): number {
     const mixed = Math.imul(watcher, 0x9e3779b1) ^ Math.imul(path, 0x85ebca6b);
-    return (mixed ^ (mixed >>> 15)) & (this.#buckets.length - 1);
-  }
-
-  #growBuckets(): void {
-    this.#buckets = new Int32Array(this.#buckets.length * 2);
-    const words = this.#words;
-    for (let record = 1; record < this.#records; record++) {
-      const at = record << RECORD_BITS;
-      if (words[at + BITS] === 0) continue;
-      const bucket = this.#bucketOf(words[at + WATCHER]!, words[at + PATH]!);
-      words[at + NEXT_IN_BUCKET] = this.#buckets[bucket]!;
-      this.#buckets[bucket] = record;
-    }
+    const mask = -1 >>> Math.clz32(this.#records);
+    const bucket = (mixed ^ (mixed >>> 15)) & mask;
+    return bucket < this.#records ? bucket : bucket & (mask >>> 1);
   }
 
   #takeRecord(): number {
     const free = this.#freeRecord;
     if (free !== 0) {
-      this.#freeRecord = this.#words[(free << RECORD_BITS) + NEXT_IN_BUCKET]!;
+      this.#freeRecord = this.#word(free, NEXT_IN_BUCKET);
       return free;
     }
-    if (this.#records << RECORD_BITS === this.#words.length) {
-      const words = new Int32Array(this.#words.length * 2);
-      words.set(this.#words);
-      this.#words = words;
+    const record = this.#records++;
+    if ((record & IN_PAGE) === 0) this.#pages.push(newPage());
+    // Until now, the records of the new bucket were in the one whose number lacks the highest bit.
+    const split = record & ((-1 >>> Math.clz32(record)) >>> 1);
+    let moved = this.#word(split, BUCKET);
+    this.#set(split, BUCKET, 0);
+    while (moved !== 0) {
+      const next = this.#word(moved, NEXT_IN_BUCKET);
+      this.#addToBucket(moved);
+      moved = next;
     }
-    return this.#records++;
+    return record;
   }
 }
