@@ -208,7 +208,12 @@ async function runEvents(
         const what = `${scenario.title} · ${system.name}`;
         progress.doing(what);
         try {
-          const measurement = await EVENTS[scenario.event]({ system, scenario, dataDir, seed: () => seed.get() });
+          const measurement = await EVENTS[scenario.event]({
+            system,
+            scenario,
+            dataDir,
+            seed: (nodes) => seed.get(nodes),
+          });
           measurements.push(measurement);
           progress.event(`${scenario.title} · ${measurement.system}`, measurement);
         } catch (error) {

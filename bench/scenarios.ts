@@ -27,6 +27,8 @@ export type EventName =
   | "recovery"
   | "snapshot"
   | "large-tree"
+  | "big-tree"
+  | "many-watches"
   | "storm"
   | "idle"
   | "fan-out"
@@ -174,6 +176,8 @@ export const SCENARIOS: readonly Scenario[] = [
   event("idle", 1, 35, "Idle sessions", ["goals"]),
   event("fan-out", 1, 20, "10,000 watchers of one znode", []),
   event("watches", 1, 20, "100,000 watched znodes", []),
+  event("big-tree", 3, 210, "3 servers with 3 million znodes at a fixed load, beside 1,000", []),
+  event("many-watches", 1, 60, "Millions of watches", []),
 ].filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
 
 /** Runs before all measurements to warm up each system: all kinds of requests at once. */

@@ -16,8 +16,8 @@ export interface EventContext {
   readonly scenario: EventScenario;
   /** Directory for the servers' data. */
   readonly dataDir: string | null;
-  /** A snapshot with a million znodes; created at first use. */
-  readonly seed: () => Promise<Seed>;
+  /** A snapshot with so many znodes, by default a million; created at first use. */
+  readonly seed: (nodes?: number) => Promise<Seed>;
 }
 
 /** Puts the snapshot into a server's dataDir. */

@@ -9,6 +9,7 @@ import type { LoadOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
 import { bareSocket } from "../systems/system.ts";
+import { bigTree, manyWatches } from "./at-scale.ts";
 import type { Event, Seed } from "./event.ts";
 import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
@@ -48,6 +49,8 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   recovery,
   snapshot,
   "large-tree": largeTree,
+  "big-tree": bigTree,
+  "many-watches": manyWatches,
   storm,
   idle,
   "fan-out": fanOut,
@@ -62,27 +65,29 @@ const SEEDER = fileURLToPath(new URL("./seed.js", import.meta.url));
 const SEED_NODES = 1_000_000;
 const SEED_BYTES = 100;
 
-/** The snapshot with a million znodes, created once per run and shared by all servers that start from it. */
+/** Snapshots with many znodes, each created once per run and shared by all servers that start from it. */
 export class SeedFile {
   readonly #parent: string;
-  #directory: string | null = null;
+  /** By the number of znodes. */
+  readonly #directories = new Map<number, string>();
 
   constructor(dataDir: string | null) {
     this.#parent = dataDir ?? tmpdir();
   }
 
-  async get(): Promise<Seed> {
-    if (this.#directory === null) {
-      this.#directory = mkdtempSync(join(this.#parent, "zoetrope-seed-"));
-      execaSync(process.execPath, [SEEDER, this.#directory, String(SEED_NODES), String(SEED_BYTES)]);
+  async get(nodes = SEED_NODES): Promise<Seed> {
+    if (!this.#directories.has(nodes)) {
+      const directory = mkdtempSync(join(this.#parent, "zoetrope-seed-"));
+      this.#directories.set(nodes, directory);
+      execaSync(process.execPath, [SEEDER, directory, String(nodes), String(SEED_BYTES)]);
     }
-    const from = this.#directory;
-    return { nodes: SEED_NODES, into: (dataDir) => linkInto(from, join(dataDir, "version-2")) };
+    const from = this.#directories.get(nodes)!;
+    return { nodes, into: (dataDir) => linkInto(from, join(dataDir, "version-2")) };
   }
 
   remove(): void {
-    if (this.#directory !== null) rmSync(this.#directory, { recursive: true, force: true });
-    this.#directory = null;
+    for (const directory of this.#directories.values()) rmSync(directory, { recursive: true, force: true });
+    this.#directories.clear();
   }
 }
 

@@ -7,7 +7,7 @@ import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
 import { manySessions } from "./jobs/sessions.ts";
 import { load, prepare } from "./jobs/steady.ts";
 import { turns } from "./jobs/turns.ts";
-import { distinctWatches, fanOut } from "./jobs/watching.ts";
+import { distinctWatches, fanOut, heldWatches } from "./jobs/watching.ts";
 
 let goOn: () => void = () => {};
 
@@ -36,6 +36,8 @@ function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
       return fanOut(job, context);
     case "distinct-watches":
       return distinctWatches(job, context);
+    case "held-watches":
+      return heldWatches(job, context);
     case "sessions":
       return manySessions(job, context);
     case "failover":

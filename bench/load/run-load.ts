@@ -41,5 +41,6 @@ function givenMs(job: Job): number {
   if (job.kind === "turns") return job.loads.length * PATIENCE_MS;
   if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + PATIENCE_MS;
   if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + PATIENCE_MS;
+  if (job.kind === "held-watches") return 3 * PATIENCE_MS;
   return PATIENCE_MS;
 }

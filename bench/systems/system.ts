@@ -15,6 +15,8 @@ export interface System {
   readonly title: string;
   /** For a system with the probe: the same without it, as users start it. */
   readonly unprobed?: System;
+  /** For a system whose default heap does not hold millions of znodes. */
+  readonly withLargeHeap?: System;
   readonly launcher: Launcher;
 }
 
@@ -93,11 +95,12 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
 export function zookeeper(tls = false): System | null {
   const classPath = tls ? apacheTlsClassPath : apacheClassPath;
   if (classPath === null) return null;
-  return {
+  const withHeap = (heap: string): System => ({
     name: "zookeeper",
     title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
-    launcher: apacheLauncher(["-Xmx1000m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath),
-  };
+    launcher: apacheLauncher([`-Xmx${heap}`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath),
+  });
+  return { ...withHeap("1000m"), withLargeHeap: withHeap("3g") };
 }
 
 /** A bare socket loop in Node that answers reads with constant replies: the cost of the platform itself. */

@@ -2,7 +2,15 @@
 import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
-export type Job = PrepareJob | LoadJob | TurnsJob | FanOutJob | DistinctWatchesJob | SessionsJob | FailoverJob;
+export type Job =
+  | PrepareJob
+  | LoadJob
+  | TurnsJob
+  | FanOutJob
+  | DistinctWatchesJob
+  | HeldWatchesJob
+  | SessionsJob
+  | FailoverJob;
 
 interface OnPorts {
   /** Client ports, over which the sessions are distributed. */
@@ -96,6 +104,14 @@ export interface DistinctWatchesJob extends OnPorts {
   readonly watches: number;
 }
 
+/** Each of the `sessions` watches the same `paths` absent znodes. They are all set at the moment "closes". */
+export interface HeldWatchesJob extends OnPorts {
+  readonly kind: "held-watches";
+  readonly sessions: number;
+  readonly paths: number;
+  readonly pathLength: number;
+}
+
 /** Time in µs from sending the write until each watcher has received its event. */
 export interface WatchOutcome {
   readonly latency: Latencies;
@@ -140,6 +156,7 @@ export interface OutcomeOf {
   readonly turns: TurnsOutcome;
   readonly "fan-out": WatchOutcome;
   readonly "distinct-watches": WatchOutcome;
+  readonly "held-watches": null;
   readonly sessions: SessionsOutcome;
   readonly failover: FailoverOutcome;
 }

@@ -1,10 +1,10 @@
 /** Many watches on one znode, and one watch on each of many znodes. */
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import { request } from "../../../src/testing/support/raw-client.ts";
-import { create, getData, setData } from "../../../src/testing/support/raw-requests.ts";
+import { create, exists, getData, setData } from "../../../src/testing/support/raw-requests.ts";
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { latenciesOf, recordLatency } from "../latencies.ts";
-import type { DistinctWatchesJob, FanOutJob, JobContext, WatchOutcome } from "./job.ts";
+import type { DistinctWatchesJob, FanOutJob, HeldWatchesJob, JobContext, WatchOutcome } from "./job.ts";
 import { openSessions } from "./sessions.ts";
 
 const FAN_OUT_PATH = "/bench-fan-out";
@@ -68,6 +68,22 @@ export async function distinctWatches(job: DistinctWatchesJob, { fail }: JobCont
   for (const session of sessions) session.drop();
   writer.session.drop();
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watches };
+}
+
+export async function heldWatches(job: HeldWatchesJob, { fail, moment }: JobContext): Promise<null> {
+  const pathOf = (i: number) => `/${String(i).padStart(job.pathLength - 1, "w")}`;
+  const frames = Array.from({ length: job.paths }, (_, i) => request(0, ...exists(pathOf(i), true)));
+  const sessions = await openSessions({
+    ports: job.ports,
+    count: job.sessions,
+    atOnce: 50,
+    timeoutMs: TIMEOUT_MS,
+    opened: () => {},
+  });
+  await Promise.all(sessions.map((session) => new Requests(session, fail).all(frames, SETTING_OUTSTANDING, true)));
+  await moment("closes");
+  for (const session of sessions) session.drop();
+  return null;
 }
 
 async function openWriter(ports: readonly number[], fail: (error: Error) => void): Promise<Requests> {
