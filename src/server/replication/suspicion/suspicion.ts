@@ -137,8 +137,10 @@ export class Suspicion {
 
   #verdict(outlook: Outlook): Verdict {
     const verdict = verdictOf(outlook);
-    this.#drawnBeats = verdict.type === this.#drawn ? this.#drawnBeats + 1 : 1;
-    this.#drawn = verdict.type;
+    // A link that comes and goes can alternate these two, and votes decide nothing meanwhile.
+    const drawn = verdict.type === "HISTORY_ELSEWHERE" ? "LEADER_APPOINTED" : verdict.type;
+    this.#drawnBeats = drawn === this.#drawn ? this.#drawnBeats + 1 : 1;
+    this.#drawn = drawn;
     if (this.#drawnBeats >= patienceFor(outlook, verdict)) return verdict;
     return { type: outlook.own.leader === null ? "NO_LEADER" : "LEADER_WORKS" };
   }
