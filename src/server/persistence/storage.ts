@@ -73,9 +73,11 @@ export interface StorageListener {
 
 /**
  * Unless snapCount is set, a snapshot waits until the log has between half and all of this share of its size. So a write
- * pays for a few nodes of a snapshot whatever the size of the tree, and a restart replays less than it loads.
+ * pays for a few nodes of a snapshot whatever the size of the tree.
  */
 const LOG_SHARE = 0.5;
+/** A replay takes its time for each txn. So a snapshot does not wait for more txns than this, or than there are nodes. */
+const MOST_TXNS = 1_000_000;
 /** With slices of 2 ms, a snapshot then takes less than a fifth of the event loop's time. */
 const SNAPSHOT_PAUSE_MS = 8;
 
@@ -109,7 +111,7 @@ export class Storage {
   /** A snapshot is due when the log contains this many txns or this many bytes. */
   #dueTxns = 0;
   #dueBytes = 0;
-  /** The count of txns decides only if the log has this share of a snapshot's size. */
+  /** The share of LOG_SHARE or MOST_TXNS that the log must reach besides; 0 if the count alone decides. */
   #leastShare = 0;
   /** Recovery has finished, so txns may be appended. */
   #ready = false;
@@ -273,7 +275,12 @@ export class Storage {
     if (!this.#ready || !this.logsTxns || this.#snapshot !== null || this.#recovery !== null) return false;
     const { txns, bytes } = this.#log;
     if (bytes > this.#dueBytes) return true;
-    return txns > this.#dueTxns && bytes >= this.#leastShare * snapshotBytesOf(this.#options.database);
+    if (txns <= this.#dueTxns) return false;
+    const { database } = this.#options;
+    const share = this.#leastShare;
+    return (
+      bytes >= share * LOG_SHARE * snapshotBytesOf(database) || txns >= share * Math.max(MOST_TXNS, database.nodeCount)
+    );
   }
 
   /** Nobody waits for such a snapshot, so it pauses between its slices. */
@@ -554,7 +561,7 @@ export class Storage {
     const { config, environment } = this.#options;
     const share = 0.5 + environment.random() / 2;
     this.#dueTxns = Math.floor((config.snapCount ?? DEFAULT_SNAP_COUNT) * share);
-    this.#leastShare = config.snapCount === null ? LOG_SHARE * share : 0;
+    this.#leastShare = config.snapCount === null ? share : 0;
     this.#dueBytes = Math.floor(config.snapSizeLimitBytes * share);
   }
 }

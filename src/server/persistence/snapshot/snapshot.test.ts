@@ -103,6 +103,16 @@ describe("a snapshot", () => {
     expect([again.storage.snapshotDue, write(again, 40_000)]).toEqual([false, true]);
   });
 
+  test("of a few large nodes does not wait for more than a million txns", { timeout: 120_000 }, () => {
+    const server = StorageHarness.fresh({ snapCount: null });
+    // Only the size of the tree counts here.
+    Object.defineProperty(server.database, "approximateDataSize", { value: 2 ** 32 });
+    const { entry } = setDataTxn(1, 1, 0);
+    let txns = 0;
+    while (!server.storage.snapshotDue && txns < 1_000_000) server.storage.append(++txns as Zxid, entry);
+    expect(txns).toBe(750_000);
+  });
+
   describe("that is due", () => {
     function paused(): StorageHarness {
       const server = StorageHarness.fresh({ snapCount: 10 });
