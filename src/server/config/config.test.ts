@@ -492,8 +492,8 @@ describe("a separate file with the dynamic configuration", () => {
 });
 
 test.for([
-  [256, 176, [128, 96, 64]],
-  [1024, 560, [420, 315, 256]],
+  [256, 176, [72, 54, 64]],
+  [1024, 560, [360, 270, 256]],
   [65_536, 4144, [2000, 1500, 512]],
 ] as const)("the limits follow a memory of %i MiB and a heap of %i MiB, unless they are set", ([all, heap, limits]) => {
   const memory = { processBytes: all * 2 ** 20, heapBytes: heap * 2 ** 20 };

@@ -20,7 +20,7 @@ import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-open
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
 import { Requests } from "./requests.ts";
-import { BYTES_BETWEEN_LOOKS, ClientMemory } from "./scheduler/client-memory.ts";
+import { ClientMemory } from "./scheduler/client-memory.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { LocalSessions } from "./write/local-sessions.ts";
@@ -209,8 +209,8 @@ export class ClientService {
     this.#notifications.endTurn(this.#overflowed);
     if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
     this.leases.send({ type: "TURN_ENDED", minTimeoutMs: this.#options.config.minSessionTimeoutMs });
-    this.memory.traffic += this.#connections.flush(effects, this.#holds);
-    if (this.memory.traffic >= BYTES_BETWEEN_LOOKS) this.memory.check(nowMs);
+    this.memory.traffic += this.#connections.flush(effects, this.#holds) + this.watches.takeGrowth();
+    this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
     this.#locals?.expire(nowMs);
     this.#connections.takeEffects(effects);

@@ -61,8 +61,10 @@ const MIB = 2 ** 20;
 /** A learner sends a client's identities with each write, and a leader accepts no packet with many more. */
 const MOST_IDENTITIES = 60_000;
 
-/** A Map holds 2^24 keys at most, and fewer watched paths than that fit into this. */
+/** The key takes an int. */
 const MOST_CLIENT_BYTES = 2000 * MIB;
+/** The heap's limit includes the young generation, and the server needs some of the rest for itself. */
+const OTHER_HEAP_BYTES = 80 * MIB;
 
 export const BUDGET_DEFAULTS: BudgetSettings = {
   clientMemoryBytes: 512 * MIB,
@@ -82,7 +84,8 @@ export interface Memory {
 /** The defaults of a real process. Watched paths are in the heap, and the other half of the memory is for the tree. */
 export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetSettings> {
   const inMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
-  const clientMemoryBytes = inMiB(Math.min(processBytes / 2, heapBytes * 0.75, MOST_CLIENT_BYTES));
+  const freeHeapBytes = Math.max(16 * MIB, heapBytes - OTHER_HEAP_BYTES);
+  const clientMemoryBytes = inMiB(Math.min(processBytes / 2, freeHeapBytes * 0.75, MOST_CLIENT_BYTES));
   const learnerBytes = Math.max(64 * MIB, inMiB(processBytes / 4));
   return {
     clientMemoryBytes,

@@ -2,8 +2,8 @@ import type { Reporter } from "../../../common/io/environment.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 
-/** Checking ten thousand connections takes a millisecond, so it is done only after this many bytes of traffic. */
-export const BYTES_BETWEEN_LOOKS = 16 * 2 ** 20;
+/** Checking ten thousand connections takes a millisecond, so it is done only after this many bytes of traffic, or an eighth of the limit. */
+const BYTES_BETWEEN_LOOKS = 16 * 2 ** 20;
 const MS_BETWEEN_LOOKS = 20;
 /** Memory of a waiting request, in addition to the copy of its record. */
 const PENDING_REQUEST_BYTES = 256;
@@ -23,7 +23,7 @@ export interface ClientMemoryOptions {
 
 /** Limits the memory that all clients use together. Above the limit, the client that uses most is disconnected. */
 export class ClientMemory {
-  /** Bytes received from clients, and bytes that wait to be sent to them at the end of a turn, since the last check. */
+  /** Bytes received from clients, bytes of new watches, and bytes that wait to be sent to them at the end of a turn, since the last check. */
   traffic = 0;
   readonly #options: ClientMemoryOptions;
   #lookedMs = 0;
@@ -39,8 +39,9 @@ export class ClientMemory {
     return unsent + requests + identityBytes + this.#options.watchBytes(connection);
   }
 
-  /** To be called at the end of a turn if `traffic` has reached BYTES_BETWEEN_LOOKS. */
+  /** To be called at the end of each turn. */
   check(nowMs: number): void {
+    if (this.traffic < Math.min(BYTES_BETWEEN_LOOKS, this.#options.limitBytes / 8)) return;
     if (nowMs - this.#lookedMs < MS_BETWEEN_LOOKS) return;
     this.#lookedMs = nowMs;
     this.look();

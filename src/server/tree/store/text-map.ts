@@ -2,40 +2,54 @@ import { RadixTree } from "./radix-tree.ts";
 
 /** V8 uses the length of a longer string as its hash (String::kMaxHashCalcLength). */
 const LONGEST_HASHED = 16_383;
+/** A Map stops the process while it grows, for seconds if it has millions of keys. With more than 2^23 it can throw. */
+const MOST_KEYS = 2 ** 19;
 
 /**
  * A Map for keys that clients choose, such as paths. In a plain Map, all very long keys of the same length collide, so
  * that each lookup compares megabytes.
  */
 export class TextMap<V> {
-  readonly #short = new Map<string, V>();
+  /** Nearly always just one. */
+  readonly #short = [new Map<string, V>()];
   readonly #long = new RadixTree<V>();
 
   get size(): number {
-    return this.#short.size + this.#long.size;
+    return this.#short.reduce((sum, map) => sum + map.size, this.#long.size);
   }
 
   get(key: string): V | undefined {
-    return this.#long.size > 0 && key.length > LONGEST_HASHED ? this.#long.get(key) : this.#short.get(key);
+    return key.length > LONGEST_HASHED ? this.#long.get(key) : this.#mapWith(key)?.get(key);
   }
 
   set(key: string, value: V): void {
-    if (key.length > LONGEST_HASHED) this.#long.set(key, value);
-    else this.#short.set(key, value);
+    if (key.length > LONGEST_HASHED) return void this.#long.set(key, value);
+    const found = this.#short.find((map) => map.has(key)) ?? this.#short.find((map) => map.size < MOST_KEYS);
+    if (found === undefined) this.#short.push(new Map([[key, value]]));
+    else found.set(key, value);
   }
 
   /** Returns false if there was no such key. */
   delete(key: string): boolean {
-    return this.#long.size > 0 && key.length > LONGEST_HASHED ? this.#long.delete(key) : this.#short.delete(key);
+    if (key.length > LONGEST_HASHED) return this.#long.delete(key);
+    const deleted = this.#mapWith(key)?.delete(key) ?? false;
+    while (this.#short.length > 1 && this.#short.at(-1)!.size === 0) this.#short.pop();
+    return deleted;
   }
 
   clear(): void {
-    this.#short.clear();
+    for (const map of this.#short) map.clear();
+    this.#short.length = 1;
     this.#long.clear();
   }
 
   *entries(): Generator<readonly [string, V]> {
-    yield* this.#short;
+    for (const map of this.#short) yield* map;
     yield* this.#long.entries();
+  }
+
+  /** The only Map that can have this key. */
+  #mapWith(key: string): Map<string, V> | undefined {
+    return this.#short.length === 1 ? this.#short[0] : this.#short.find((map) => map.has(key));
   }
 }

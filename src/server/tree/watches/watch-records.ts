@@ -1,7 +1,7 @@
 /**
  * Watch registrations as records of integers: each is in the list of its path and in the list of its watcher, and is
  * found through a hash of the pair. A registration takes 32 bytes. The table grows by one bucket with each record (Litwin's
- * linear hashing) and records are in pages, so no registration has to wait until millions are copied.
+ * linear hashing) and records are in pages, so they are never copied.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -69,6 +69,12 @@ export class WatchRecords<W extends object> {
   /** Per watcher: memory used by its records, and by the paths that it has watched for longer than any other. */
   readonly #bytes: number[] = [];
   #gathering = 0;
+  readonly #bytesOfBits: (bits: number) => number;
+
+  /** `bytesOfBits`: the memory that a registration with these bits takes elsewhere. */
+  constructor(bytesOfBits: (bits: number) => number = () => 0) {
+    this.#bytesOfBits = bytesOfBits;
+  }
 
   bytesOf(watcher: W): number {
     const number = this.#numberOfWatcher.get(watcher);
@@ -81,6 +87,7 @@ export class WatchRecords<W extends object> {
 
   /** `bits` is less than 16. */
   setBits(record: number, bits: number): void {
+    this.#bytes[this.#watcherOf(record)]! += this.#bytesOfBits(bits) - this.#bytesOfBits(this.bits(record));
     this.#set(record, WATCHER, (this.#word(record, WATCHER) & ~KINDS) | bits);
   }
 
@@ -183,7 +190,7 @@ export class WatchRecords<W extends object> {
 
   /** A copy without unused memory. The records of each watcher keep their order. */
   compacted(): WatchRecords<W> {
-    const copy = new WatchRecords<W>();
+    const copy = new WatchRecords<W>(this.#bytesOfBits);
     for (const watcher of this.#numberOfWatcher.keys()) {
       const records: number[] = [];
       for (let at = this.firstOfWatcher(watcher); at !== 0; at = this.nextOfWatcher(at)) records.push(at);

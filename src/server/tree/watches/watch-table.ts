@@ -49,6 +49,11 @@ const BITS: Readonly<Record<WatchSelection, number>> = {
   any: DATA_TABLE | CHILD_TABLE,
 };
 
+/** A path in the tree of recursive watches takes up to two nodes, one of them with a Map. */
+const bytesOfBits = (bits: number): number => ((bits & RECURSIVE) === 0 ? 0 : 352);
+/** No watch takes more memory, besides the characters of its path. */
+const MOST_BYTES_OF_WATCH = 512;
+
 /** Removing so many registrations takes one or two milliseconds. */
 const REMOVALS_OF_TURN = 2000;
 
@@ -59,7 +64,7 @@ export function weightOf(path: string): number {
 
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
-  #records = new WatchRecords<W>();
+  #records = new WatchRecords<W>(bytesOfBits);
   /** Recipients of the present event. They are collected first, because the sink may change the table. */
   readonly #reached: W[] = [];
   #dataWatches = 0;
@@ -70,6 +75,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
   readonly #leaving = new Set<W>();
   /** Number of registrations that may still be removed before the next `sweep`. */
   #removalsLeft = REMOVALS_OF_TURN;
+  #added = 0;
 
   constructor(sink: WatchSink<W>) {
     this.#sink = sink;
@@ -82,6 +88,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
   add(watcher: W, path: string, kind: WatchKind): void {
     // Registrations must not be added faster than old ones are removed.
     if (this.#leaving.size > 0) this.#removalsLeft += weightOf(path);
+    this.#added++;
     const record = this.#records.ensure(watcher, path);
     this.#setBits(record, this.#records.bits(record) | BITS[kind]);
   }
@@ -89,6 +96,13 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** Memory in bytes used by the watches of this watcher. */
   bytesOf(watcher: W): number {
     return this.#records.bytesOf(watcher);
+  }
+
+  /** The most bytes by which the table can have grown since the last call, besides the characters of paths. */
+  takeGrowth(): number {
+    const bytes = this.#added * MOST_BYTES_OF_WATCH;
+    this.#added = 0;
+    return bytes;
   }
 
   /** checkWatches. */
@@ -199,7 +213,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
 
   /** Removes all watches. */
   clear(): void {
-    this.#records = new WatchRecords();
+    this.#records = new WatchRecords(bytesOfBits);
     this.#dataWatches = 0;
     this.#childWatches = 0;
     this.#recursive.clear();
