@@ -39,8 +39,9 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const note = generatorNote(measurements, OURS);
   if (note !== "") say(`\n${note}`);
   if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
-  const goals =
-    names[1] === "zookeeper" || options.set === "goals" ? goalsOf(measurements, OURS, "zookeeper", options.tls) : [];
+  const hasGoals = names[1] === "zookeeper" || options.set === "goals" || options.set === "large";
+  const goalSet = options.tls ? "tls" : options.set === "large" ? "large" : "usual";
+  const goals = hasGoals ? goalsOf(measurements, OURS, "zookeeper", goalSet) : [];
   if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
   await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
   if (profileDir !== null) say(hottest(profileDir));

@@ -74,7 +74,12 @@ export const command = commandLine(
     ).conflicts([...MEASURING, "against", "out", "serverBuild", "plantedSlowdown"]),
   )
   .optionsGroup("To measure speed, with tables and a page with plots:")
-  .addOption(new Option("--set <name>", "standard takes 5 minutes; wide is everything").choices(SETS))
+  .addOption(
+    new Option(
+      "--set <name>",
+      "standard takes 5 minutes; large has millions of znodes and watches; wide is everything",
+    ).choices(SETS),
+  )
   .option("--goals", "--set goals")
   .option(
     "--only <names>",
@@ -93,6 +98,7 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
   standard: [2, 1.6],
   wide: [2, 2],
   goals: [3, 3],
+  large: [3, 4],
   only: [2, 5],
 };
 

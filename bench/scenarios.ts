@@ -1,8 +1,8 @@
 /** The scenarios of the bench as data. */
 import type { Work, WorkKind } from "./load/requests.ts";
 
-/** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to. */
-export const SETS = ["standard", "wide", "goals"] as const;
+/** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to. large: the sizes and shapes of large deployments. */
+export const SETS = ["standard", "wide", "goals", "large"] as const;
 export type SetName = (typeof SETS)[number];
 
 interface Common {
@@ -28,7 +28,10 @@ export type EventName =
   | "snapshot"
   | "large-tree"
   | "big-tree"
+  | "join"
+  | "growth"
   | "many-watches"
+  | "observers"
   | "storm"
   | "idle"
   | "fan-out"
@@ -63,11 +66,13 @@ const GOALS: readonly string[] = [
 ];
 /** Scenarios of the standard set in addition to the read percentages. */
 const STANDARD: readonly string[] = ["1-50x1-r100", "1-50x1-r0", "3-1x1-r0", "3-open-r90", "1-multi"];
+const LARGE: readonly string[] = ["1-50x50-r0", "3-60x50-r0", "3-multi7", "3-churn", "1-500x1-r100"];
 
 function setsOf(name: string, standard: boolean): SetName[] {
   const sets: SetName[] = ["wide"];
   if (standard || STANDARD.includes(name)) sets.push("standard");
   if (GOALS.includes(name) || name === "3-open-r90") sets.push("goals");
+  if (LARGE.includes(name)) sets.push("large");
   return sets;
 }
 
@@ -141,6 +146,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...READ_FRACTIONS.map((percent) => mixed(5, 60, 50, percent, true)),
   ...[1, 10, 100].flatMap((outstanding) => [mixed(1, 50, outstanding, 100), mixed(1, 50, outstanding, 0)]),
   ...[1, 10, 100, 1000].flatMap((sessions) => [mixed(1, sessions, 5, 100), mixed(1, sessions, 5, 0)]),
+  mixed(1, 500, 1, 100),
   mixed(3, 60, 1, 100),
   mixed(3, 60, 1, 0),
   mixed(3, 1, 1, 0),
@@ -153,6 +159,8 @@ export const SCENARIOS: readonly Scenario[] = [
   special("children", "getChildren of 10,000", 20, 1),
   special("ephemerals", "create and delete ephemerals", 50, 10),
   special("multi", "multi of a check and two setData", 50, 10),
+  special("multi7", "a multi of seven operations and three reads", 60, 20, 3),
+  special("churn", "connect, create an ephemeral, close", 60, 1, 3),
   special("sync-read", "sync and read", 50, 10),
   special("sync-read", "sync and read", 60, 10, 3),
   special("sequential", "sequential creates", 50, 10),
@@ -176,8 +184,11 @@ export const SCENARIOS: readonly Scenario[] = [
   event("idle", 1, 35, "Idle sessions", ["goals"]),
   event("fan-out", 1, 20, "10,000 watchers of one znode", []),
   event("watches", 1, 20, "100,000 watched znodes", []),
-  event("big-tree", 3, 210, "3 servers with 3 million znodes at a fixed load, beside 1,000", []),
-  event("many-watches", 1, 60, "Millions of watches", []),
+  event("big-tree", 3, 210, "3 servers with 3 million znodes at a fixed load, beside 1,000", ["large"]),
+  event("join", 3, 60, "A follower with an empty disk joins, 3 million znodes", ["large"]),
+  event("growth", 1, 200, "From 10,000 to 10 million znodes", ["large"]),
+  event("observers", 3, 60, "What observers cost their leader", ["large"]),
+  event("many-watches", 1, 60, "Millions of watches", ["large"]),
 ].filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
 
 /** Runs before all measurements to warm up each system: all kinds of requests at once. */

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import type { Work } from "../load/requests.ts";
 import { runLoad } from "../load/run-load.ts";
@@ -57,14 +58,18 @@ export interface Burst {
   readonly windowMs: number;
   readonly warmUpMs?: number;
   readonly ratePerSecond?: number;
+  /** The servers that get the load and are measured; default: all. */
+  readonly on?: readonly ServerProcess[];
+  /** The window lasts until this has ended. */
+  readonly during?: () => Promise<void>;
 }
 
 export function burst(ensemble: Ensemble, { work, sessions, outstanding, ...rest }: Burst): Promise<LoadOutcome> {
-  const { windowMs, warmUpMs = 0, ratePerSecond = null } = rest;
-  const { ports, pids } = ensemble;
+  const { windowMs, warmUpMs = 0, ratePerSecond = null, on = ensemble.servers, during = async () => {} } = rest;
+  const [ports, pids] = [on.map(({ clientPort }) => clientPort), on.map(({ pid }) => pid)];
   return runLoad(
     { kind: "load", ports, pids, work, sessions, outstanding, windowMs, warmUpMs, ratePerSecond },
-    { opens: () => watchStalls(ensemble) },
+    { opens: () => watchStalls(ensemble), during },
   );
 }
 

@@ -9,11 +9,12 @@ import type { LoadOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
 import { bareSocket } from "../systems/system.ts";
-import { bigTree, manyWatches } from "./at-scale.ts";
+import { bigTree, followerJoins, growth, manyWatches } from "./at-scale.ts";
 import type { Event, Seed } from "./event.ts";
 import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
 import { fanOut, idle, storm, watches } from "./many-sessions.ts";
+import { observers } from "./observers.ts";
 import { largeTree, recovery, snapshot, start } from "./starting.ts";
 import { rollingRestart, survivingWriters } from "./surviving-writers.ts";
 import { watched } from "./watched.ts";
@@ -50,7 +51,10 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   snapshot,
   "large-tree": largeTree,
   "big-tree": bigTree,
+  join: followerJoins,
+  growth,
   "many-watches": manyWatches,
+  observers,
   storm,
   idle,
   "fan-out": fanOut,

@@ -40,7 +40,7 @@ const READ_WINDOW_MS = 1500;
 const READ_ROUNDS = 3;
 
 /** Time in ms from the start of the process, after a kill -9, to the first established session. */
-async function restartMs(ensemble: Ensemble): Promise<number> {
+export async function restartMs(ensemble: Ensemble): Promise<number> {
   const server = ensemble.server(1);
   await server.kill();
   const startedMs = performance.now();

@@ -21,6 +21,7 @@ const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChild
 const READS_IN_RING = 4096;
 const MIXED_IN_RING = 1024;
 const LEAST_IN_RING = 128;
+const MOST_IN_RING = 500_000;
 const BYTES_IN_RING = 16 * 2 ** 20;
 
 /** The requests of a load. */
@@ -37,9 +38,21 @@ export interface Mix {
  * - children: getChildren of a node with 10,000 children. list: of the parent of all other nodes.
  * - ephemerals: alternating create and delete. sequential: only create.
  * - multi: a check and two setData in one request.
+ * - multi7: a multi of a check, three creates or deletes and three setData, then three getData.
  * - sync-read: alternating sync and getData.
+ * - churn: an operation is a connection that opens a session, creates an ephemeral node and closes the session.
  */
-export type WorkKind = "mix" | "exists" | "children" | "list" | "ephemerals" | "sequential" | "multi" | "sync-read";
+export type WorkKind =
+  | "mix"
+  | "exists"
+  | "children"
+  | "list"
+  | "ephemerals"
+  | "sequential"
+  | "multi"
+  | "multi7"
+  | "sync-read"
+  | "churn";
 
 export interface Work extends Mix {
   readonly kind: WorkKind;
@@ -60,7 +73,7 @@ export function nodePath(index: number): string {
 
 /** Whether each session has its own ring, because it uses its own znodes. */
 export function isPrivate(kind: WorkKind): boolean {
-  return kind === "ephemerals";
+  return kind === "ephemerals" || kind === "multi7" || kind === "churn";
 }
 
 /** The requests of a session, in a pseudo-random order that depends only on its number. */
@@ -70,7 +83,9 @@ export function ringOf({ kind, readPercent, valueBytes, nodes }: Work, session: 
   const anyPath = () => nodePath(random.below(nodes));
   switch (kind) {
     case "mix": {
-      const length = readPercent === 100 ? Math.max(READS_IN_RING, Math.ceil(nodes / 4)) : writesInRing(valueBytes);
+      const least = readPercent === 100 ? READS_IN_RING : writesInRing(valueBytes);
+      // The requests for a large tree touch so many znodes that these are in no cache.
+      const length = Math.max(least, Math.min(Math.ceil(nodes / 4), MOST_IN_RING));
       // Evenly distributed, so that short runs have the right percentage too.
       const reads = (xid: number) =>
         Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
@@ -95,6 +110,20 @@ export function ringOf({ kind, readPercent, valueBytes, nodes }: Work, session: 
       return ring(writesInRing(2 * valueBytes), () =>
         op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
       );
+    case "multi7":
+      return ring(2 * LEAST_IN_RING, (xid) => {
+        if (xid % 4 !== 0) return op.getData(anyPath());
+        const changes = ["a", "b", "c"].flatMap((name) => {
+          const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 3}${name}`;
+          return [
+            xid % 8 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path),
+            op.setData(anyPath(), data),
+          ];
+        });
+        return op.multi([op.check(anyPath()), ...changes]);
+      });
+    case "churn":
+      return ring(1, () => op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }));
     case "sync-read":
       return ring(READS_IN_RING, (xid) => (xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath())));
   }
@@ -104,7 +133,7 @@ export function ringOf({ kind, readPercent, valueBytes, nodes }: Work, session: 
 export function preparationOf(work: Work): RequestRing[] {
   const rings = [preparingRing(work), valuesRing(work)];
   if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
-  if (work.kind === "ephemerals") rings.push(parentRing(PARENT_OF_EPHEMERALS));
+  if (isPrivate(work.kind)) rings.push(parentRing(PARENT_OF_EPHEMERALS));
   if (work.kind === "sequential") rings.push(parentRing(PARENT_OF_SEQUENCE));
   return rings;
 }

@@ -3,8 +3,9 @@
  */
 
 import { formatTable } from "../../src/cli/table.ts";
+import { pointName } from "../growth-curves.ts";
 import { median } from "../measurement.ts";
-import type { GoalResult, LoadMeasurement, Measurement } from "../results.ts";
+import type { Figure, GoalResult, LoadMeasurement, Measurement } from "../results.ts";
 import { eventsOf, figureOf, inUnit, loadsOf, ratiosOf } from "./table.ts";
 
 interface Measured {
@@ -39,11 +40,26 @@ function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
 function figureRatio(scenario: string, figure: string): Ask {
   return (all, ours, theirs) => {
     const measured = eventsOf(all, scenario);
-    const [own, other] = [figureOf(measured, ours, figure), figureOf(measured, theirs, figure)];
-    if (own === null || other === null) return null;
-    const value = own.value / other.value;
-    const text = `${value.toFixed(2)} × (${inUnit(own.value, own.unit)} to ${inUnit(other.value, other.unit)})`;
-    return { value, text };
+    return figures(figureOf(measured, ours, figure), figureOf(measured, theirs, figure));
+  };
+}
+
+/** The ratio of two figures of our own system. */
+function ownRatio(scenario: string, name: string, base: string): Ask {
+  return (all, ours) => {
+    const measured = eventsOf(all, scenario);
+    return figures(figureOf(measured, ours, name), figureOf(measured, ours, base));
+  };
+}
+
+type Value = Omit<Figure, "name">;
+
+function figures(own: Value | null, other: Value | null): Measured | null {
+  if (own === null || other === null) return null;
+  const value = own.value / other.value;
+  return {
+    value,
+    text: `${value.toFixed(2)} × (${inUnit(own.value, own.unit)} to ${inUnit(other.value, other.unit)})`,
   };
 }
 
@@ -109,13 +125,60 @@ const GOALS: readonly Goal[] = [
   atMost("memory per idle session", SESSION_BYTES, figure("idle", "resident memory per idle session"), "≤ 4 KB"),
 ];
 
+/** Of the set `large`. */
+const LARGE_GOALS: readonly Goal[] = [
+  atMost("p99 with 3 million znodes, to 1,000", 3, ownRatio("big-tree", "3 million znodes: p99", "1,000 znodes: p99")),
+  atMost(
+    "the same with frequent snapshots",
+    3,
+    ownRatio("big-tree", "3 million, snapCount=100000: p99", "1,000 znodes: p99"),
+  ),
+  atMost(
+    "memory per watch",
+    40,
+    figure("many-watches", "100 sessions × 50,000 paths: resident memory per watch"),
+    "≤ 40 B",
+  ),
+  atMost(
+    "start from a snapshot, 5 million znodes",
+    0.167,
+    figureRatio("growth", pointName("start from a snapshot", 5e6)),
+  ),
+  atMost(
+    "restart after writes, 5 million znodes",
+    0.167,
+    figureRatio("growth", pointName("restart after writes", 5e6)),
+  ),
+  atMost(
+    "a follower's start with an empty disk, to a restart",
+    1.5,
+    ownRatio("join", "start with an empty disk", "restart with its files"),
+  ),
+  atMost(
+    "others' p99 while it joins, to before",
+    3,
+    ownRatio("join", "others' p99 while it joins", "others' p99 before"),
+  ),
+  atLeast("writes of 1 KB, 1 server", 3, ratio("1-50x50-r0", perSecond)),
+  atLeast("writes of 1 KB, 3 servers", 4, ratio("3-60x50-r0", perSecond)),
+  atLeast("a multi of seven operations and three reads", 5, ratio("3-multi7", perSecond)),
+  atLeast("connect, create an ephemeral, close", 3, ratio("3-churn", perSecond)),
+];
+
 /** Of runs over TLS. */
 const TLS_GOALS: readonly Goal[] = [
   atLeast("reads over TLS, pipelined, 1 server", 5, ratio("1-50x50-r100", perSecond)),
 ];
 
-export function goalsOf(all: readonly Measurement[], ours: string, theirs: string, tls = false): GoalResult[] {
-  return (tls ? TLS_GOALS : GOALS).map(({ what, goal, least, most, ask }) => {
+const GOAL_SETS = { usual: GOALS, tls: TLS_GOALS, large: LARGE_GOALS };
+
+export function goalsOf(
+  all: readonly Measurement[],
+  ours: string,
+  theirs: string,
+  set: keyof typeof GOAL_SETS = "usual",
+): GoalResult[] {
+  return GOAL_SETS[set].map(({ what, goal, least, most, ask }) => {
     const measured = ask(all, ours, theirs);
     if (measured === null) return { what, goal, measured: "not measured", met: null };
     const met = (least === undefined || measured.value >= least) && (most === undefined || measured.value <= most);

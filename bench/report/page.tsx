@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { htmlDocument, REPORT_STYLE, Section, Swatch, Table } from "../../src/web/report/document.tsx";
 import type { BenchResult, Machine } from "../results.ts";
-import { CpuPerOperation, colourOf, Failovers, Latencies, type Run, ThroughputByReads } from "./plots.tsx";
+import { CpuPerOperation, colourOf, Failovers, Growth, Latencies, type Run, ThroughputByReads } from "./plots.tsx";
 import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 
 const STYLE = `${REPORT_STYLE}
@@ -43,6 +43,7 @@ export function page(result: BenchResult & Pick<Run, "scenarios">): string {
       <Goals goals={result.goals} />
       <ThroughputByReads {...run} />
       <Latencies {...run} />
+      <Growth {...run} />
       <Failovers {...run} />
       <CpuPerOperation {...run} />
       <Loads {...run} />

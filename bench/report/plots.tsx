@@ -3,10 +3,11 @@ import { areaY, axisFx, barX, dot, line, rectX, ruleX, ruleY, text } from "@obse
 import type { ComponentProps } from "preact";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
+import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
 import { median } from "../measurement.ts";
 import type { LoadMeasurement, Measurement } from "../results.ts";
 import { type Scenario, serversText } from "../scenarios.ts";
-import { duration, eventsOf, loadsOf, thousands } from "./table.ts";
+import { duration, eventsOf, figureOf, inUnit, loadsOf, thousands } from "./table.ts";
 
 export interface Run {
   readonly scenarios: readonly Scenario[];
@@ -121,6 +122,49 @@ function medianCurve(runs: readonly LoadMeasurement[]): { percent: number; micro
     const values = runs.flatMap((run) => run.curve.find(([other]) => other === percent)?.[1] ?? []);
     return values.length < runs.length ? [] : { percent, micros: median(values) };
   });
+}
+
+/** Divisor and label of the axis. */
+const AXES = { bytes: [2 ** 20, "MB"], µs: [1000, "ms"], ms: [1000, "s"] } as const;
+
+export function Growth({ systems, measurements }: Run) {
+  const measured = eventsOf(measurements, "growth");
+  if (measured.length === 0) return null;
+  const figures = (Object.keys(CURVES) as Curve[]).map((curve) => {
+    const [divisor, label] = AXES[CURVES[curve]];
+    const points = systems.flatMap((system) =>
+      SIZES.flatMap((nodes) => {
+        const point = figureOf(measured, system, pointName(curve, nodes));
+        return point === null ? [] : { system, nodes, y: point.value / divisor, text: inUnit(point.value, point.unit) };
+      }),
+    );
+    const place = { x: "nodes", y: "y" };
+    return (
+      <Figure caption={curve}>
+        <Plot
+          {...WIDE}
+          width={590}
+          height={320}
+          x={{ type: "log", label: "znodes", ticks: SIZES, tickFormat: "~s", inset: 8 }}
+          y={{ type: "log", label, ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
+          color={{ domain: systems, range: COLOURS }}
+          marks={[
+            line(points, { ...place, z: "system", stroke: "system", strokeWidth: 2 }),
+            dot(points, { ...place, fill: "system", title: (it) => `${it.system}: ${it.text}` }),
+          ]}
+        />
+      </Figure>
+    );
+  });
+  return (
+    <Compared
+      systems={systems}
+      title="By the size of the tree"
+      note="One server, znodes of 100 bytes. The p99 is that of 10,000 requests a second, a tenth of them writes. Before the restart, every fifth znode is written."
+    >
+      <div class="columns">{figures}</div>
+    </Compared>
+  );
 }
 
 export function Failovers({ systems, measurements }: Run) {

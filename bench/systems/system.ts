@@ -20,7 +20,7 @@ export interface System {
   readonly launcher: Launcher;
 }
 
-export const START_TIMEOUT_MS = 120_000;
+export const START_TIMEOUT_MS = 240_000;
 export const STOP_GRACE_MS = 10_000;
 /** Settings that are the same for all systems; all others have each system's defaults. */
 const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
@@ -100,7 +100,7 @@ export function zookeeper(tls = false): System | null {
     title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
     launcher: apacheLauncher([`-Xmx${heap}`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath),
   });
-  return { ...withHeap("1000m"), withLargeHeap: withHeap("3g") };
+  return { ...withHeap("1000m"), withLargeHeap: withHeap("8g") };
 }
 
 /** A bare socket loop in Node that answers reads with constant replies: the cost of the platform itself. */

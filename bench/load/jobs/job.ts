@@ -166,7 +166,8 @@ export type FromGenerator =
   | { readonly moment: Moment }
   | { readonly outcome: OutcomeOf[Job["kind"]] }
   | { readonly failure: string };
-export type Moment = "opens" | "closes";
+/** The window of a load stays open until the parent has acted on "during". */
+export type Moment = "opens" | "during" | "closes";
 
 /** Functions that a job can use. */
 export interface JobContext {

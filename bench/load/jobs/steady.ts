@@ -6,9 +6,10 @@ import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
 import { isPrivate, preparationOf, ringOf, valuesRing } from "../requests.ts";
+import { ShortSessions } from "../short-sessions.ts";
 import type { JobContext, LoadJob, LoadOutcome, OutcomeOf, PrepareJob } from "./job.ts";
 
-const PREPARING_OUTSTANDING = 100;
+const PREPARING_OUTSTANDING = 500;
 const NODEEXISTS = -110;
 /** Maximum number of unanswered requests per session. A server that keeps up with the rate never reaches it. */
 const MOST_UNANSWERED = 100_000;
@@ -40,10 +41,11 @@ export async function prepare({ ports, work, only }: PrepareJob, { fail }: JobCo
 export async function load(job: LoadJob, context: JobContext): Promise<LoadOutcome> {
   const { pids, ratePerSecond, warmUpMs, windowMs } = job;
   const tally = newTally();
-  const sessions = await openAll(job, tally);
-  for (const session of sessions) session.onFailure(context.fail);
+  const sessions = job.work.kind === "churn" ? [] : await openAll(job, tally);
+  const clients = job.work.kind === "churn" ? shortSessions(job, tally) : sessions;
+  for (const client of clients) client.onFailure(context.fail);
   const pace = ratePerSecond === null ? null : new Pace(sessions, ratePerSecond);
-  if (pace === null) for (const session of sessions) session.start();
+  if (pace === null) for (const client of clients) client.start();
   else pace.start();
   await sleep(warmUpMs);
   await context.moment("opens");
@@ -52,7 +54,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   if (pace !== null) pace.lateMs = 0;
   const startedMs = performance.now();
   tally.open = true;
-  await sleep(windowMs);
+  await Promise.all([sleep(windowMs), context.moment("during")]);
   tally.open = false;
   const seconds = (performance.now() - startedMs) / 1000;
   const own = process.cpuUsage(ownBefore);
@@ -60,7 +62,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   const serverMemory = pids.map(residentBytes);
   await context.moment("closes");
   pace?.stop();
-  await Promise.all(sessions.map((session) => session.stop()));
+  await Promise.all(clients.map((client) => client.stop()));
   await Promise.all(sessions.map((session) => session.close()));
   const { reads, writes, errors, firstError } = tally;
   return {
@@ -79,6 +81,13 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   };
 }
 
+function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortSessions[] {
+  return Array.from(
+    { length: sessions },
+    (_, i) => new ShortSessions(ports[i % ports.length]!, ringOf(work, i).bytes, tally),
+  );
+}
+
 function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob, tally: Tally) {
   const shared: RequestRing | null = isPrivate(work.kind) ? null : ringOf(work, 0);
   return Promise.all(
@@ -86,7 +95,7 @@ function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecon
       const port = ports[i % ports.length] as number;
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
-      const limit = ratePerSecond === null ? outstanding : Math.min(ring.length, MOST_UNANSWERED);
+      const limit = ratePerSecond === null ? outstanding : MOST_UNANSWERED;
       return LoadSession.open({ port, tls, ring, first, outstanding: limit, tally });
     }),
   );

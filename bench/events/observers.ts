@@ -1,0 +1,76 @@
+/** What each observer costs the leader, and what is left of the observer for readers. */
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
+import { cpuSeconds } from "../load/process-usage.ts";
+import { runLoad } from "../load/run-load.ts";
+import type { Figure } from "../results.ts";
+import { burst, type Event, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
+
+const VOTERS = 3;
+const WRITES_PER_SECOND = 5000;
+const IDLE_SESSIONS = 10_000;
+/** Each idle session pings twice in this time. */
+const IDLE_MS = 20_000;
+
+export const observers: Event = async (context) => {
+  const figures: Figure[] = [];
+  for (const count of [0, 2, 4]) {
+    const ids = Array.from({ length: count }, (_, index) => VOTERS + 1 + index);
+    await withEnsemble(context, { servers: VOTERS + count, observers: ids }, async (ensemble) => {
+      const leader = await ensemble.leader();
+      await warm(ensemble, smallWork(50), 4000);
+      const followers = (await ensemble.followers()).filter(({ id }) => id <= VOTERS);
+      const watched = [leader, ...ids.slice(0, 1).map((id) => ensemble.server(id))];
+      const load = { work: smallWork(0), sessions: 60, outstanding: 1, ratePerSecond: WRITES_PER_SECOND };
+      const writes = new CoreShares(watched);
+      await burst(ensemble, { ...load, on: followers, warmUpMs: 1000, windowMs: 0, during: () => writes.over(6000) });
+      figures.push(...writes.figures(`${count} observers, ${WRITES_PER_SECOND} writes/s`));
+      if (count === 2) figures.push(...(await readers(ensemble, leader, watched[1]!)));
+    });
+  }
+  return result(context, figures);
+};
+
+async function readers(ensemble: Ensemble, leader: ServerProcess, observer: ServerProcess): Promise<Figure[]> {
+  const reads = await burst(ensemble, {
+    work: smallWork(100),
+    sessions: 500,
+    outstanding: 1,
+    on: [observer],
+    warmUpMs: 1000,
+    windowMs: 4000,
+  });
+  const count = Math.min(IDLE_SESSIONS, fileLimit() - 200);
+  const idle = new CoreShares([leader, observer]);
+  await runLoad(
+    { kind: "sessions", ports: [observer.clientPort], count, atOnce: 100, holdMs: 0 },
+    { opens: () => idle.over(IDLE_MS) },
+  );
+  return [
+    figure("reads at an observer, 500 × 1: CPU per read", (reads.serverCpu[0]! / reads.operations) * 1e6, "µs"),
+    ...idle.figures(`${count} idle sessions at an observer`),
+  ];
+}
+
+/** The CPU time of the leader, and of an observer if there is one, in ms per second. */
+class CoreShares {
+  readonly #servers: readonly ServerProcess[];
+  #shares: number[] = [];
+
+  constructor(servers: readonly ServerProcess[]) {
+    this.#servers = servers;
+  }
+
+  async over(ms: number): Promise<void> {
+    const before = this.#servers.map(({ pid }) => cpuSeconds(pid));
+    await sleep(ms);
+    this.#shares = this.#servers.map(({ pid }, at) => ((cpuSeconds(pid) - before[at]!) * 1e6) / ms);
+  }
+
+  figures(name: string): Figure[] {
+    return this.#shares.map((share, at) =>
+      figure(`${name}: ${at === 0 ? "leader" : "observer"}'s CPU per second`, share, "ms"),
+    );
+  }
+}
