@@ -11,7 +11,7 @@ const SERVER_PACKAGES = {
   "src/common/protocol": [],
   "src/server/tree/store": [],
   "src/server/tree": [],
-  "src/server/persistence": ["hysnappy"],
+  "src/server/persistence": ["hysnappy", "pako", "snappyjs"],
   "src/server/sessions": [],
   "src/server/config/ensemble": [],
   "src/server/config": [],

@@ -8,12 +8,12 @@ import type { ProbeAnswer, ProbeRequest } from "./server-probe.ts";
 const TIMEOUT_MS = 20_000;
 
 /** The bench opens an IPC channel only to servers with the probe. */
-export function isProbed({ servers }: Ensemble): boolean {
-  return servers.every(({ child }) => child.connected);
+export function isProbed({ running }: Ensemble): boolean {
+  return running.every(({ child }) => child.connected);
 }
 
 export function watchStalls(ensemble: Ensemble): void {
-  if (isProbed(ensemble)) for (const { child } of ensemble.servers) child.send("watch" satisfies ProbeRequest);
+  if (isProbed(ensemble)) for (const { child } of ensemble.running) child.send("watch" satisfies ProbeRequest);
 }
 
 /** The longest stall of any server since `watchStalls`; null without a probe. */

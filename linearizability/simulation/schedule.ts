@@ -30,6 +30,8 @@ export const FEATURES: Readonly<Record<string, readonly string[]>> = {
   "hasty suspicion": ["zoetrope.suspectAfter=150"],
   "syncLimit alone": ["zoetrope.suspectAfter=0"],
   "no digests": ["digest.enabled=false"],
+  "gzip snapshots": ["snapshot.compression.method=gz", "snapCount=60"],
+  "snappy snapshots": ["snapshot.compression.method=snappy", "snapCount=60"],
   "few outstanding requests": ["globalOutstandingLimit=5"],
 };
 

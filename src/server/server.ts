@@ -21,6 +21,7 @@ import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";
 import { LeadershipTransfer } from "./leadership-transfer.ts";
+import { turnOf } from "./persistence/snapshot/snapshot-schedule.ts";
 import { Storage } from "./persistence/storage.ts";
 import { DEFAULT_STORAGE_CONFIG, type StorageConfig, traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
@@ -147,7 +148,10 @@ export class Server implements OperatedServer {
       config: storageConfig(config),
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestMs(),
-      timer: (delayMs) => timer("snapshot", delayMs),
+      pacing: {
+        timer: (delayMs) => timer("snapshot", delayMs),
+        turn: () => turnOf(this.member.quorum, config.serverId),
+      },
       stepped,
       tracer,
       counters: this.counters,
@@ -411,6 +415,7 @@ function storageConfig(config: ServerConfig): StorageConfig {
     epochFiles: !config.standalone,
     separateLogDir: config.dataLogDir !== config.dataDir,
     snapCount: config.snapCount,
+    compression: config.snapshotCompression,
     preAllocSizeBytes: config.preAllocSizeBytes,
     snapRetainCount: config.snapRetainCount,
     forceSync: config.forceSync,

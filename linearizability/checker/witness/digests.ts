@@ -110,7 +110,7 @@ class DigestReplay {
   #snapshotDigests(): Map<number, { name: string; digest: Database["digest"] }[]> {
     const wanted = new Map<number, { name: string; digest: Database["digest"] }[]>();
     for (const { name, snapshots, final } of this.#log.logs) {
-      const newest = snapshots.findLast(({ zxid, compression }) => zxid > 0 && compression === "none");
+      const newest = snapshots.findLast(({ zxid }) => zxid > 0);
       if (newest === undefined || !final) continue;
       const restored = this.#restore(newest.read(), newest.zxid);
       if (restored === null) continue;

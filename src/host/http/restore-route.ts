@@ -5,7 +5,6 @@ import { OperatingError } from "../../common/errors.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { EpochError } from "../../server/persistence/new-history.ts";
-import { SNAPSHOT_HEADER_BYTES } from "../../server/persistence/snapshot/snapshot-format.ts";
 import { SnapshotParser } from "../../server/persistence/snapshot/snapshot-reader.ts";
 import { newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
@@ -65,17 +64,7 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
 async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<Database> {
   const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
   const parser = new SnapshotParser(database, Number(request.headers["content-length"] ?? 0));
-  let head: Buffer | null = Buffer.alloc(0);
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    if (head === null) {
-      parser.push(chunk);
-      continue;
-    }
-    head = Buffer.concat([head, chunk]);
-    if (head.length < SNAPSHOT_HEADER_BYTES) continue;
-    parser.push(head);
-    head = null;
-  }
+  for await (const chunk of request as AsyncIterable<Buffer>) parser.push(chunk);
   database.lastProcessedZxid = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree)) as Zxid;
   return database;
 }

@@ -2,6 +2,7 @@
 import { createReadStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ZERO_ZXID } from "../../../spec/vocabulary.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import { snapshotName } from "../../server/persistence/file-names.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
@@ -14,7 +15,7 @@ export interface SnapshotRouteOptions {
   readonly server: OperatedServer;
   /** Directory of the snapshots. */
   readonly directory: string;
-  /** Starts a snapshot, unless one is being written. */
+  /** Starts a snapshot, unless one that was ordered earlier is being written. */
   readonly order: () => void;
 }
 
@@ -39,7 +40,12 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
             return problem(500, "The snapshot failed: see the log");
           await sleep(POLL_MS);
         }
-        return file(view.host.lastSnapshot()?.zxid ?? 0, directory, url.searchParams.get("streaming") !== "false");
+        const zxid = view.host.lastSnapshot()?.zxid ?? ZERO_ZXID;
+        return file(
+          zxid,
+          join(directory, snapshotName(zxid, view.config.snapshotCompression)),
+          url.searchParams.get("streaming") !== "false",
+        );
       } finally {
         underWay = false;
       }
@@ -47,8 +53,7 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
   };
 }
 
-function file(zxid: number, directory: string, streaming: boolean): HttpAnswer {
-  const path = join(directory, snapshotName(zxid as never));
+function file(zxid: number, path: string, streaming: boolean): HttpAnswer {
   const { size } = statSync(path);
   const headers = { last_zxid: `0x${zxid.toString(16)}`, snapshot_size: String(size) };
   if (!streaming)

@@ -58,6 +58,7 @@ export interface Settings
   readonly syncEnabled: boolean;
   /** null: the size of the tree decides too. */
   readonly snapCount: number | null;
+  readonly snapshotCompression: "none" | "gzip" | "snappy";
   readonly preAllocSizeBytes: number;
   readonly commitLogCount: number;
   readonly forceSync: boolean;

@@ -30,8 +30,10 @@ export function logName(firstZxid: Zxid): string {
   return `log.${firstZxid.toString(16)}`;
 }
 
-export function snapshotName(zxid: Zxid): string {
-  return `snapshot.${zxid.toString(16)}`;
+const SUFFIXES = { none: "", gzip: ".gz", snappy: ".snappy" };
+
+export function snapshotName(zxid: Zxid, compression: SnapshotCompression = "none"): string {
+  return `snapshot.${zxid.toString(16)}${SUFFIXES[compression]}`;
 }
 
 /** Not `snapshot.N.tmp`: Apache ZooKeeper would accept that as a snapshot if its last bytes look right. */

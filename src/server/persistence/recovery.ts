@@ -341,6 +341,7 @@ export class Recovery {
       disk,
       database,
       environment,
+      compression: config.compression,
       digestEnabled: config.digestEnabled,
       whenLogDurable: (callback) => callback(),
       done: () => this.#send({ type: "SNAPSHOT_CREATED" }),

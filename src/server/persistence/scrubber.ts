@@ -7,7 +7,14 @@ import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient, Done } from "./disk-client.ts";
-import { type LogFile, logsOf, parseLogName, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import {
+  type LogFile,
+  logsOf,
+  parseLogName,
+  type SnapshotCompression,
+  type SnapshotFile,
+  snapshotsOf,
+} from "./file-names.ts";
 import { follows } from "./log/log-format.ts";
 import type { LogWriter } from "./log/log-writer.ts";
 import { asidePrefix, placed, setAside } from "./set-aside.ts";
@@ -27,6 +34,9 @@ export interface ScrubberOptions {
   readonly stepped: ChartSteps | undefined;
   /** Gets the names in the snapshot directory. */
   verifyEpochs(listed: ReadonlySet<string>): void;
+  /** That of new snapshots. */
+  readonly compression: SnapshotCompression;
+  /** Whether a snapshot is being written without pauses. */
   writesSnapshot(): boolean;
   takeSnapshot(): void;
 }
@@ -156,9 +166,7 @@ export class Scrubber {
         ...logs
           .map((file, at) => ({ zxid: file.zxid, verify: ofLog(file, logs[at + 1]) }))
           .filter(({ zxid }) => zxid <= durable),
-        ...snapshots
-          .filter(({ compression }) => compression === "none")
-          .map((file) => ({ zxid: file.zxid, verify: (done: Done) => verifySnapshot(slowly, file, done) })),
+        ...snapshots.map((file) => ({ zxid: file.zxid, verify: (done: Done) => verifySnapshot(slowly, file, done) })),
       ].sort((a, b) => a.zxid - b.zxid);
       const next = (failure: StorageFailure | null): void => {
         if (round !== this.#round) return;
@@ -197,9 +205,10 @@ export class Scrubber {
 
   /** In the order of a purge, for the same reason. */
   #setAside(round: Round, { snapshots, logs }: Files): void {
-    const { disk, environment, report } = this.#options;
+    const { disk, environment, report, compression } = this.#options;
     const isOld = ({ zxid }: LogFile): boolean => zxid <= round.at;
-    const older = snapshots.filter((file) => isOld(file) && file.zxid < round.covered).reverse();
+    const isNew = (file: SnapshotFile): boolean => file.zxid >= round.covered && file.compression === compression;
+    const older = snapshots.filter((file) => isOld(file) && !isNew(file)).reverse();
     const files = [...placed("log", logs.filter(isOld)), ...placed("snap", older)];
     const prefix = asidePrefix(environment.wallMs());
     const waiting: (() => void)[] = [];

@@ -5,6 +5,7 @@ import type { Effects } from "../../common/io/inputs-and-effects.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { SnapshotCompression } from "./file-names.ts";
 
 export type EpochKind = "acceptedEpoch" | "currentEpoch";
 
@@ -85,6 +86,8 @@ export interface StorageConfig {
   readonly snapCount: number | null;
   /** Log size in bytes after which a snapshot is due, randomized in the same way. */
   readonly snapSizeLimitBytes: number;
+  /** That of the snapshots that this server writes (`snapshot.compression.method`). */
+  readonly compression: SnapshotCompression;
   /** Bytes by which a log file is extended at a time; 0 = no preallocation. */
   readonly preAllocSizeBytes: number;
   /** Number of snapshots that a purge keeps. */
@@ -118,6 +121,7 @@ export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
   separateLogDir: false,
   snapCount: null,
   snapSizeLimitBytes: 4 * 2 ** 30,
+  compression: "none",
   preAllocSizeBytes: 64 * 2 ** 20,
   snapRetainCount: 3,
   forceSync: true,

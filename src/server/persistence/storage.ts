@@ -13,7 +13,6 @@ import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Database } from "../tree/database.ts";
-import { snapshotBytesOf } from "../tree/tree-snapshotter.ts";
 import { CommitMark } from "./commit-mark.ts";
 import { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
@@ -24,6 +23,7 @@ import { LogWriter } from "./log/log-writer.ts";
 import { Purge } from "./purge.ts";
 import { Recovery } from "./recovery.ts";
 import { Scrubber } from "./scrubber.ts";
+import { SnapshotSchedule, type Turn } from "./snapshot/snapshot-schedule.ts";
 import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
 import {
   DEFAULT_SNAP_COUNT,
@@ -59,8 +59,8 @@ export interface StorageOptions {
   readonly mayRepair?: () => boolean;
   readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
-  /** Asks for a call of `resumeSnapshot` after this time. Without it, snapshots do not pause. */
-  readonly timer?: (delayMs: number) => void;
+  /** Without it, snapshots do not pause. `timer` asks for a call of `resumeSnapshot` after this time. */
+  readonly pacing?: { timer(delayMs: number): void; turn(): Turn };
   /** Receives measurements. */
   readonly counters?: StorageCounters;
 }
@@ -70,16 +70,6 @@ export interface StorageListener {
   appended(upTo: Zxid): void;
   fact(fact: RareFact): void;
 }
-
-/**
- * Unless snapCount is set, a snapshot waits until the log has between half and all of this share of its size. So a write
- * pays for a few nodes of a snapshot whatever the size of the tree.
- */
-const LOG_SHARE = 0.5;
-/** A replay takes its time for each txn. So a snapshot does not wait for more txns than this, or than there are nodes. */
-const MOST_TXNS = 1_000_000;
-/** With slices of 2 ms, a snapshot then takes less than a fifth of the event loop's time. */
-const SNAPSHOT_PAUSE_MS = 8;
 
 export class Storage {
   /** Whether appended txns and received snapshots are written. If not, `append` is never answered. */
@@ -105,14 +95,12 @@ export class Storage {
   #replayedCount = 0;
   #replayedBytes = 0;
   #snapshot: SnapshotWriter | null = null;
+  readonly #schedule: SnapshotSchedule;
+  /** What the timer of a pause continues with. */
+  #nextSlice: (() => void) | null = null;
   #purge: Purge | null = null;
   /** A purge was requested or cancelled during a recovery and starts after it. */
   #purgeWaits = false;
-  /** A snapshot is due when the log contains this many txns or this many bytes. */
-  #dueTxns = 0;
-  #dueBytes = 0;
-  /** The share of LOG_SHARE or MOST_TXNS that the log must reach besides; 0 if the count alone decides. */
-  #leastShare = 0;
   /** Recovery has finished, so txns may be appended. */
   #ready = false;
   /** Storage has failed or was closed. */
@@ -142,7 +130,7 @@ export class Storage {
     });
     this.#mark = new CommitMark(this.disk);
     this.#epochs = new EpochFiles(this.disk, (failure) => this.#fail(failure));
-    this.#drawThresholds();
+    this.#schedule = new SnapshotSchedule(config, environment, options.database, this.#log);
   }
 
   /**
@@ -175,13 +163,14 @@ export class Storage {
   /** Verifies a little of the files. To be called every half tick while everything in the tree is committed. */
   scrub(): void {
     if (this.#over || !this.logsTxns) return;
-    const { database, environment, report, counters = null, stepped } = this.#options;
+    const { database, environment, report, counters = null, stepped, config } = this.#options;
     this.#scrubber ??= new Scrubber({
       ...{ database, environment, report, counters, stepped },
       disk: this.disk,
       log: this.#log,
       verifyEpochs: (listed) => this.#epochs.verify(listed, (file) => this.#epochRestored(file)),
-      writesSnapshot: () => this.#snapshot !== null,
+      compression: config.compression,
+      writesSnapshot: () => this.#snapshot?.pauses === false,
       takeSnapshot: () => this.snapshot("count"),
     });
     this.#scrubber.step();
@@ -273,34 +262,33 @@ export class Storage {
   /** Whether enough was logged since the last snapshot. */
   get snapshotDue(): boolean {
     if (!this.#ready || !this.logsTxns || this.#snapshot !== null || this.#recovery !== null) return false;
-    const { txns, bytes } = this.#log;
-    if (bytes > this.#dueBytes) return true;
-    if (txns <= this.#dueTxns) return false;
-    const { database } = this.#options;
-    const share = this.#leastShare;
-    return (
-      bytes >= share * LOG_SHARE * snapshotBytesOf(database) || txns >= share * Math.max(MOST_TXNS, database.nodeCount)
-    );
+    return this.#schedule.isDue;
   }
 
   /** Nobody waits for such a snapshot, so it pauses between its slices. */
   snapshotIfDue(): void {
-    if (this.snapshotDue) this.snapshot("count", true);
+    if (!this.snapshotDue || this.#over) return;
+    this.#schedule.draw();
+    this.#log.snapshotBegins();
+    this.#startSnapshot("due");
   }
 
   resumeSnapshot(): void {
-    if (!this.#over) this.#snapshot?.resume();
+    const next = this.#nextSlice;
+    this.#nextSlice = null;
+    if (!this.#over) next?.();
   }
 
   /**
    * Writes a fuzzy snapshot of the database in slices, and starts a new log file.
-   * - count: does nothing if a snapshot is already being written. If it fails, the log just stays longer.
+   * - count: somebody waits for it, so it replaces one that pauses, and does nothing beside any other. If it fails, the
+   *   log just stays longer.
    * - sync: the database came from a leader (SNAP) and replaces the history on disk. A running snapshot is abandoned,
    *   txns in the log after the database's zxid are removed, and later appends are written after that.
    */
-  snapshot(reason: SnapshotReason, isPaced = false): void {
+  snapshot(reason: SnapshotReason): void {
     if (this.#over) return;
-    const { config, database } = this.#options;
+    const { database } = this.#options;
     assert(this.#ready && this.#recovery === null, "Snapshots are taken only after recovery.");
     assert(database.lastProcessedZxid >= ZERO_ZXID, "There is a history to take a snapshot of.");
     if (!this.logsTxns) {
@@ -308,19 +296,19 @@ export class Storage {
       if (reason === "sync") this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid: database.lastProcessedZxid });
       return;
     }
-    this.#drawThresholds();
+    this.#schedule.draw();
     if (reason === "sync") return this.#replaceHistory();
-    if (this.#snapshot !== null) return;
+    if (this.#snapshot?.pauses === false) return;
+    this.#abandonSnapshot(() => {});
     this.#log.snapshotBegins();
-    this.#startSnapshot("count", config.digestEnabled, isPaced, (failure) => this.#snapshotFailed(failure));
+    this.#startSnapshot("count");
   }
 
   /** Gives up the running snapshot, if there is one. Another is due with the next txn. */
   postponeSnapshot(): void {
     if (this.#snapshot === null) return;
     this.#abandonSnapshot(() => {});
-    this.#dueTxns = 0;
-    this.#leastShare = 0;
+    this.#schedule.dueWithNextTxn();
   }
 
   /**
@@ -478,30 +466,29 @@ export class Storage {
         }),
       );
     });
-    // Without a digest: the leader's tree changed while it was sent, and the last zxid that it may contain is unknown
-    // here.
-    this.#abandonSnapshot(() => this.#startSnapshot("sync", false, false, (failure) => this.#fail(failure)));
+    this.#abandonSnapshot(() => this.#startSnapshot("sync"));
   }
 
-  #startSnapshot(
-    reason: SnapshotReason,
-    digestEnabled: boolean,
-    isPaced: boolean,
-    failed: (failure: StorageFailure) => void,
-  ): void {
-    const { database, environment, counters } = this.#options;
+  #startSnapshot(cause: SnapshotReason | "due"): void {
+    const { database, environment, counters, config, pacing } = this.#options;
+    const reason = cause === "sync" ? "sync" : "count";
     let sinceMs = environment.monotonicMs();
+    const pause = (next: () => void): void => {
+      const pauseMs = pacing === undefined ? 0 : this.#schedule.pauseMs(pacing.turn());
+      if (pauseMs === 0) return next();
+      // Operators take a long snapshottime for a slow disk, so pauses do not count.
+      sinceMs += pauseMs;
+      this.#nextSlice = next;
+      pacing?.timer(pauseMs);
+    };
     const snapshot = new SnapshotWriter({
       disk: this.disk,
       database,
       environment,
-      digestEnabled,
-      pauses: (writtenBytes) => {
-        const pauses = isPaced && this.#pauses(writtenBytes);
-        // Operators take a long snapshottime for a slow disk, so pauses do not count.
-        if (pauses) sinceMs += SNAPSHOT_PAUSE_MS;
-        return pauses;
-      },
+      compression: config.compression,
+      // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.
+      digestEnabled: config.digestEnabled && cause !== "sync",
+      pause: cause === "due" ? pause : undefined,
       whenLogDurable: (callback) => this.#log.whenDurable(this.#log.lastAppended, callback),
       done: (zxid) => {
         this.#snapshot = null;
@@ -509,19 +496,11 @@ export class Storage {
         this.#scrubber?.snapshotTaken(zxid);
         this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
       },
-      failed,
+      failed: (failure) => (cause === "sync" ? this.#fail(failure) : this.#snapshotFailed(failure)),
       overtaken: () => this.#abandonSnapshot(() => {}),
     });
     this.#snapshot = snapshot;
     snapshot.start();
-  }
-
-  /** A snapshot does not pause while the log grows so fast that the next one would be due before its end. */
-  #pauses(writtenBytes: number): boolean {
-    const { timer } = this.#options;
-    if (timer === undefined || this.#log.bytes > (writtenBytes * LOG_SHARE) / 2) return false;
-    timer(SNAPSHOT_PAUSE_MS);
-    return true;
   }
 
   /** The server continues without this snapshot: the older ones and the log are still complete. */
@@ -551,17 +530,5 @@ export class Storage {
     if (this.#over && fact.type !== "STORAGE_FAILED") return;
     if (this.#tracer !== null) traceFact(this.#tracer, fact);
     this.listener.fact(fact);
-  }
-
-  /**
-   * Chooses thresholds at random between half and all of the limits, so that the servers of an ensemble do not all
-   * write snapshots at once.
-   */
-  #drawThresholds(): void {
-    const { config, environment } = this.#options;
-    const share = 0.5 + environment.random() / 2;
-    this.#dueTxns = Math.floor((config.snapCount ?? DEFAULT_SNAP_COUNT) * share);
-    this.#leastShare = config.snapCount === null ? share : 0;
-    this.#dueBytes = Math.floor(config.snapSizeLimitBytes * share);
   }
 }

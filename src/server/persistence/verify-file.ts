@@ -6,27 +6,63 @@ import type { LogFile, SnapshotFile } from "./file-names.ts";
 import { follows, isTornHeader, judgeTail } from "./log/log-format.ts";
 import { readTail } from "./log/log-replay.ts";
 import { type LogEnd, LogWalk } from "./log/log-walk.ts";
-import { SEAL_BYTES, sealOf } from "./snapshot/snapshot-format.ts";
+import { type ByteStream, decompressor } from "./snapshot/compression.ts";
+import { SEAL_BYTES, SnapshotError, sealOf } from "./snapshot/snapshot-format.ts";
 
 type Reader = Pick<DiskClient, "read">;
 
 const CHUNK_BYTES = 2 ** 20;
+/** The event loop decompresses each chunk at once, and it may grow a hundredfold. */
+const COMPRESSED_CHUNK_BYTES = 2 ** 16;
 
-/** For a file that is not compressed. Its last seal covers all bytes before it. */
-export function verifySnapshot(disk: Reader, { name, size }: SnapshotFile, done: Done): void {
-  const sealAt = Math.max(0, size - SEAL_BYTES);
-  const read = (offset: number, sum: number): void => {
-    const length = Math.min(CHUNK_BYTES, sealAt - offset);
-    disk.read("snap", name, offset, length + SEAL_BYTES, (failure, bytes) => {
+/** Checks the last seal of a snapshot, compressed or not, which covers all bytes before it. */
+export class SealCheck {
+  /** Null once the input has failed to decompress. */
+  #input: ByteStream | null = decompressor((bytes) => this.#add(bytes));
+  #sum = ADLER_START;
+  /** The last bytes so far, which may be the seal. */
+  #end: Buffer = Buffer.alloc(0);
+
+  push(bytes: Buffer): void {
+    this.#use((input) => input.push(bytes));
+  }
+
+  /** To be called after the last bytes. */
+  holds(): boolean {
+    this.#use((input) => input.end());
+    return this.#input !== null && this.#end.equals(sealOf(this.#sum));
+  }
+
+  #use(call: (input: ByteStream) => void): void {
+    try {
+      if (this.#input !== null) call(this.#input);
+    } catch (error) {
+      if (!(error instanceof SnapshotError)) throw error;
+      this.#input = null;
+    }
+  }
+
+  #add(bytes: Buffer): void {
+    const both = Buffer.concat([this.#end, bytes]);
+    const sealAt = Math.max(0, both.length - SEAL_BYTES);
+    this.#sum = adler32(this.#sum, both, 0, sealAt);
+    this.#end = both.subarray(sealAt);
+  }
+}
+
+export function verifySnapshot(disk: Reader, { name, size, compression }: SnapshotFile, done: Done): void {
+  const check = new SealCheck();
+  const chunkBytes = compression === "none" ? CHUNK_BYTES : COMPRESSED_CHUNK_BYTES;
+  const read = (offset: number): void =>
+    disk.read("snap", name, offset, chunkBytes, (failure, bytes) => {
       if (failure !== null) return done(failure);
-      const next = adler32(sum, bytes, 0, Math.min(length, bytes.length));
-      if (offset + length < sealAt) return read(offset + length, next);
-      if (bytes.subarray(length).equals(sealOf(next))) return done(null);
+      check.push(bytes);
+      if (offset + chunkBytes < size) return read(offset + chunkBytes);
+      if (check.holds()) return done(null);
       const message = `The checksum of snap/${name} does not match.`;
       done({ code: "BAD_SNAPSHOT", message, file: `snap/${name}`, offset: 0 });
     });
-  };
-  read(0, ADLER_START);
+  read(0);
 }
 
 /**

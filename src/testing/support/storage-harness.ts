@@ -99,7 +99,7 @@ export class StorageHarness {
         wallMs: () => BEGINNING_MS,
         random,
       },
-      timer: () => this.pauses++,
+      pacing: { timer: () => this.pauses++, turn: () => ({ index: 0, count: 1 }) },
       config: { ...SMALL_STORAGE, ...config },
     });
     disk.attach((input) => this.storage.disk.input(input));

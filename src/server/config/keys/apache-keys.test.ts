@@ -13,7 +13,7 @@ const WITHOUT_EFFECT =
   metricsProvider.workerShutdownTimeoutMs netty.advancedFlowControl.enabled netty.server.earlyDropSecureConnectionHandshakes
   netty.server.outstandingHandshake.limit nio.numSelectorThreads nio.numWorkerThreads quorumCnxnTimeoutMs
   request_stale_connection_check request_stale_latency_check request_throttle_drop_stale request_throttle_stall_time
-  request_throttler.shutdownTimeout serializeLastProcessedZxid.enabled serverCnxnFactory snapSizeLimitInKb snapshot.compression.method
+  request_throttler.shutdownTimeout serializeLastProcessedZxid.enabled serverCnxnFactory snapSizeLimitInKb
   ssl.sslProvider sslQuorumReloadCertFiles tcpKeepAlive txnLogSizeLimitInKb watchManagerName watcherCleanIntervalInSeconds
   watcherCleanThreadsNum watcherCleanThreshold`.split(/\s+/);
 

@@ -57,6 +57,7 @@ export const DEFAULTS: Settings = {
   leaderServes: true,
   syncEnabled: true,
   snapCount: null,
+  snapshotCompression: "none",
   preAllocSizeBytes: 65_536 * 1024,
   commitLogCount: 500,
   forceSync: true,
@@ -124,6 +125,10 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["syncEnabled", key("syncEnabled", trueFalse)],
   ["observer.syncEnabled", key("syncEnabled", flag, true)],
   ["snapCount", key("snapCount", integerFrom(2, "txns"), true)],
+  [
+    "snapshot.compression.method",
+    key("snapshotCompression", words("gz, snappy or nothing", { "": "none", gz: "gzip", snappy: "snappy" }), true),
+  ],
   ["preAllocSize", key("preAllocSizeBytes", kibibytes, true)],
   ["commitLogCount", key("commitLogCount", integer(1, "txns"), true)],
   ["forceSync", key("forceSync", yesNo, true)],

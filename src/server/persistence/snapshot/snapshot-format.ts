@@ -4,8 +4,16 @@
  * field; they are distinguished by their lengths.
  */
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { OperatingError } from "../../../common/errors.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
 import { adler32 } from "../adler32.ts";
+
+/** A file that cannot be used as a snapshot. */
+export class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
+  constructor(reason: string, options?: ErrorOptions) {
+    super({ code: "BAD_SNAPSHOT", reason }, options);
+  }
+}
 
 export const SNAPSHOT_HEADER_BYTES = 16;
 /** The last bytes of every complete file. */

@@ -1,13 +1,12 @@
 /** Loads snapshots, and checks whether a file is a complete one. */
-import { gunzipSync } from "node:zlib";
-import { messageOf, OperatingError } from "../../../common/errors.ts";
+import { OperatingError } from "../../../common/errors.ts";
 import type { Database } from "../../tree/database.ts";
 import { TreeLoader } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import type { DiskClient } from "../disk-client.ts";
-import type { SnapshotCompression, SnapshotFile } from "../file-names.ts";
+import type { SnapshotFile } from "../file-names.ts";
 import type { StorageFailure } from "../storage-facts.ts";
-import { SNAPPY_MAGIC, unsnappy } from "./snappy.ts";
+import { decompressor, MAGIC } from "./compression.ts";
 import {
   isSnapshotHeader,
   MAX_TRAILER_BYTES,
@@ -16,20 +15,14 @@ import {
   SNAPSHOT_END,
   SNAPSHOT_HEADER_BYTES,
   type SnapshotDigest,
+  SnapshotError,
 } from "./snapshot-format.ts";
 
 const CHUNK_BYTES = 2 ** 19;
-const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
-/** A file that cannot be used as a snapshot. */
-class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
-  constructor(reason: string, options?: ErrorOptions) {
-    super({ code: "BAD_SNAPSHOT", reason }, options);
-  }
-}
-
-/** Parses an uncompressed snapshot from a stream of chunks directly into a database. */
+/** Parses a snapshot, compressed or not, from a stream of chunks directly into a database. */
 export class SnapshotParser {
+  readonly #input = decompressor((bytes) => this.#plain(bytes));
   readonly #loader: TreeLoader;
   #sum = ADLER_START;
   #started = false;
@@ -41,11 +34,12 @@ export class SnapshotParser {
     this.#loader = new TreeLoader(database, undefined, bytes);
   }
 
-  /**
-   * Throws SnapshotError or TreeLoadError; the database must then be cleared. The first chunk must contain the whole
-   * header.
-   */
+  /** Throws SnapshotError or TreeLoadError; the database must then be cleared. The chunk must not change afterwards. */
   push(chunk: Buffer): void {
+    this.#input.push(chunk);
+  }
+
+  #plain(chunk: Buffer): void {
     if (!this.#started) {
       this.#started = true;
       if (!isSnapshotHeader(chunk)) throw new SnapshotError("it does not start with ZKSN");
@@ -58,6 +52,7 @@ export class SnapshotParser {
 
   /** Called after the last chunk: checks the seals. Throws SnapshotError. */
   end(): SnapshotDigest | null {
+    this.#input.end();
     if (!this.#loader.done) throw new SnapshotError("it ends before its nodes do");
     const trailer = readTrailer(Buffer.concat(this.#trailer), this.#sum);
     if (!trailer.valid) throw new SnapshotError(trailer.reason);
@@ -110,15 +105,6 @@ export function loadSnapshot(
   done: (verdict: SnapshotVerdict) => void,
 ): void {
   const parser = new SnapshotParser(database, file.compression === "none" ? file.size : 0);
-  const compressed: Buffer[] = [];
-  const take = (bytes: Buffer): void => {
-    if (file.compression === "none") parser.push(bytes);
-    else compressed.push(bytes);
-  };
-  const finish = (): SnapshotDigest | null => {
-    if (compressed.length > 0) parser.push(decompress(file.compression, Buffer.concat(compressed)));
-    return parser.end();
-  };
   let settled = false;
   const settle = (verdict: SnapshotVerdict): void => {
     settled = true;
@@ -131,8 +117,8 @@ export function loadSnapshot(
       const last = bytes.length < CHUNK_BYTES;
       if (!last) read(offset + CHUNK_BYTES);
       try {
-        if (bytes.length > 0) take(bytes);
-        if (last) settle({ type: "whole", digest: finish() });
+        if (bytes.length > 0) parser.push(bytes);
+        if (last) settle({ type: "whole", digest: parser.end() });
       } catch (error) {
         if (!(error instanceof OperatingError)) throw error;
         settle({ type: "unusable", reason: error.message });
@@ -141,18 +127,7 @@ export function loadSnapshot(
   read(0);
 }
 
-function finishedMark(file: SnapshotFile): { offset: number; mark: Buffer } {
-  if (file.compression === "gzip") return { offset: 0, mark: GZIP_MAGIC };
-  if (file.compression === "snappy") return { offset: 0, mark: SNAPPY_MAGIC };
-  return { offset: file.size - SNAPSHOT_END.length, mark: SNAPSHOT_END };
-}
-
-/** @throws SnapshotError, SnappyError */
-export function decompress(compression: SnapshotCompression, bytes: Buffer): Buffer {
-  if (compression === "snappy") return unsnappy(bytes);
-  try {
-    return gunzipSync(bytes);
-  } catch (error) {
-    throw new SnapshotError(`it cannot be decompressed: ${messageOf(error)}`, { cause: error });
-  }
+function finishedMark({ compression, size }: SnapshotFile): { offset: number; mark: Buffer } {
+  if (compression !== "none") return { offset: 0, mark: MAGIC[compression] };
+  return { offset: size - SNAPSHOT_END.length, mark: SNAPSHOT_END };
 }

@@ -9,8 +9,9 @@ import type { Database } from "../../tree/database.ts";
 import { TreeSnapshotter } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import type { DiskClient } from "../disk-client.ts";
-import { snapshotName, unfinishedSnapshotName } from "../file-names.ts";
+import { type SnapshotCompression, snapshotName, unfinishedSnapshotName } from "../file-names.ts";
 import type { StorageFailure } from "../storage-facts.ts";
+import { type ByteStream, compressor } from "./compression.ts";
 import { type SnapshotDigest, snapshotHeader, snapshotTrailer } from "./snapshot-format.ts";
 
 const SLICE_MS = 2;
@@ -30,8 +31,10 @@ export interface SnapshotWriterOptions {
   readonly database: Database;
   readonly environment: Environment;
   readonly digestEnabled: boolean;
-  /** Asked after each slice, with the size so far. If true, the next slice waits for `resume`. */
-  readonly pauses?: (writtenBytes: number) => boolean;
+  /** Default: none. */
+  readonly compression?: SnapshotCompression;
+  /** Called after each slice; it calls `next` when the next one may be written. Default: at once. */
+  readonly pause?: ((next: () => void) => void) | undefined;
   /** Calls back once everything in the log up to now is durable. */
   readonly whenLogDurable: (callback: () => void) => void;
   readonly done: (zxid: Zxid) => void;
@@ -49,10 +52,12 @@ export class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
   readonly #source: TreeSnapshotter;
   readonly #temporary: string;
+  readonly #stream: ByteStream;
+  /** What has left the stream since the last write. */
+  readonly #unwritten: Buffer[] = [];
   #offset = 0;
   #synced = 0;
   #sum = ADLER_START;
-  #isPaused = false;
   #over = false;
 
   constructor(options: SnapshotWriterOptions) {
@@ -60,18 +65,16 @@ export class SnapshotWriter {
     this.zxid = options.database.lastProcessedZxid;
     this.#source = new TreeSnapshotter(options.database);
     this.#temporary = unfinishedSnapshotName(this.zxid);
+    this.#stream = compressor(options.compression ?? "none", (bytes) => this.#unwritten.push(bytes));
+  }
+
+  get pauses(): boolean {
+    return this.#options.pause !== undefined;
   }
 
   start(): void {
-    const header = snapshotHeader();
-    this.#sum = adler32(this.#sum, header, 0, header.length);
-    this.#slice([header]);
-  }
-
-  resume(): void {
-    if (!this.#isPaused || this.#over) return;
-    this.#isPaused = false;
-    this.#slice([]);
+    this.#add(snapshotHeader());
+    this.#slice();
   }
 
   /** Stops writing. Removes what is on the disk and then calls `removed`, unless the disk fails. */
@@ -81,30 +84,31 @@ export class SnapshotWriter {
     this.#options.disk.remove("snap", this.#temporary, () => removed());
   }
 
-  #slice(bytes: Buffer[]): void {
-    const { environment, database } = this.#options;
+  #add(bytes: Buffer): void {
+    this.#sum = adler32(this.#sum, bytes, 0, bytes.length);
+    this.#stream.push(bytes);
+  }
+
+  #slice(): void {
+    if (this.#over) return;
+    const { environment, database, pause = (next) => next() } = this.#options;
     const until = environment.monotonicMs() + SLICE_MS;
     let size = 0;
     do {
       if (this.#source.abandoned) return this.#options.overtaken();
       const part = this.#source.next(NODES_AT_A_TIME);
       if (part === null) break;
-      this.#sum = adler32(this.#sum, part, 0, part.length);
-      bytes.push(part);
+      this.#add(part);
       size += part.length;
     } while (!this.#source.ended && size < database.sliceBytes && environment.monotonicMs() < until);
-    if (this.#source.ended) this.#last(bytes);
-    else this.#write(bytes, this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => this.#sliceWritten());
+    if (this.#source.ended) this.#last();
+    else this.#write(this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => pause(() => this.#slice()));
   }
 
-  #sliceWritten(): void {
-    this.#isPaused = this.#options.pauses?.(this.#offset) ?? false;
-    if (!this.#isPaused) this.#slice([]);
-  }
-
-  #last(bytes: Buffer[]): void {
-    bytes.push(snapshotTrailer(this.#sum, this.#digest()));
-    this.#write(bytes, true, () => this.#waitForLog());
+  #last(): void {
+    this.#stream.push(snapshotTrailer(this.#sum, this.#digest()));
+    this.#stream.end();
+    this.#write(true, () => this.#waitForLog());
   }
 
   /** Digest of the tree after the last node was written: from that zxid on, replay has updated every node. */
@@ -121,7 +125,7 @@ export class SnapshotWriter {
   #waitForLog(): void {
     this.#options.whenLogDurable(() => {
       if (this.#over) return;
-      const name = snapshotName(this.zxid);
+      const name = snapshotName(this.zxid, this.#options.compression);
       this.#options.disk.rename("snap", this.#temporary, name, (failure) => {
         if (this.#over) return;
         if (failure !== null) return this.#options.failed(failure);
@@ -131,7 +135,8 @@ export class SnapshotWriter {
     });
   }
 
-  #write(bytes: Buffer[], sync: boolean, next: () => void): void {
+  #write(sync: boolean, next: () => void): void {
+    const bytes = this.#unwritten.splice(0);
     const offset = this.#offset;
     for (const part of bytes) this.#offset += part.length;
     if (sync) this.#synced = this.#offset;
