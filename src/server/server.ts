@@ -141,7 +141,7 @@ export class Server implements OperatedServer {
     this.storage = new Storage({
       database: this.database,
       effects: () => this.#effects,
-      replayed: (txn, entry) => committedLog.add(txn.zxid, Buffer.from(entry)),
+      replayed: (txn, entry) => committedLog.add(txn.zxid, entry),
       report,
       // Snapshots divide their work by elapsed time, so they need a clock that runs during a step.
       environment: options.environment,

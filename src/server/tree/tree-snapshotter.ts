@@ -27,7 +27,9 @@ import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 
 export { TreeLoader } from "./tree-loader.ts";
 
-const FIRST_ALLOCATION = 64 * 1024;
+/** Slices are cut from blocks of memory, whose size doubles from the first to the last of these. */
+const FIRST_BLOCK_BYTES = 8 * 1024;
+const LAST_BLOCK_BYTES = 256 * 1024;
 /** Two lengths, the ACL's key and the stat. */
 const FIXED_NODE_BYTES = 4 + 4 + 8 + 60;
 const END_MARKER = Buffer.from([0, 0, 0, 1, 0x2f]);
@@ -73,6 +75,9 @@ export class TreeSnapshotter implements TreeCursor {
    */
   readonly #aclAtStart = new Map<Znode, number>();
   #out = Buffer.alloc(0);
+  #view = new DataView(this.#out.buffer);
+  /** The present slice is `#out[#from, #used)`. */
+  #from = 0;
   #used = 0;
 
   constructor(database: Database) {
@@ -93,7 +98,7 @@ export class TreeSnapshotter implements TreeCursor {
       return head;
     }
     if (this.#state === "ended") return null;
-    for (let nodes = 0; nodes < budgetNodes && this.#used < this.#sliceBytes && this.#next !== NO_NODE; nodes++) {
+    for (let nodes = 0; nodes < budgetNodes && this.#used - this.#from < this.#sliceBytes && this.#next !== NO_NODE; nodes++) {
       this.#step();
     }
     if (this.#next === NO_NODE) {
@@ -103,9 +108,8 @@ export class TreeSnapshotter implements TreeCursor {
       this.close();
       this.#state = "ended";
     }
-    const slice = this.#out.subarray(0, this.#used);
-    this.#out = Buffer.alloc(0);
-    this.#used = 0;
+    const slice = this.#out.subarray(this.#from, this.#used);
+    this.#from = this.#used;
     return slice;
   }
 
@@ -158,26 +162,34 @@ export class TreeSnapshotter implements TreeCursor {
     const dataLength = page[words + DATA_LENGTH]!;
     this.#reserve(FIXED_NODE_BYTES + pathLength + Math.max(0, dataLength));
     const out = this.#out;
-    let at = out.writeInt32BE(pathLength, this.#used) + pathLength;
+    const view = this.#view;
+    view.setInt32(this.#used, pathLength);
+    let at = this.#used + 4 + pathLength;
     store.writePathBefore(node, out, at);
-    at = out.writeInt32BE(dataLength, at);
+    view.setInt32(at, dataLength);
+    at += 4;
     if (dataLength > 0) {
       const from = store.dataOffset(node);
       at += store.cellBytes(node).copy(out, at, from, from + dataLength);
     }
     const acl = this.#aclAtStart.get(node) ?? page[words + ACL]!;
-    at = out.writeInt32BE(acl < 0 ? -1 : 0, at);
-    at = out.writeInt32BE(acl, at);
-    for (let i = 0; i < STAT_ORDER.length; i++) at = out.writeInt32BE(page[words + STAT_ORDER[i]!]!, at);
+    view.setInt32(at, acl < 0 ? -1 : 0);
+    view.setInt32(at + 4, acl);
+    at += 8;
+    for (let i = 0; i < STAT_ORDER.length; i++, at += 4) view.setInt32(at, page[words + STAT_ORDER[i]!]!);
     this.#used = at;
   }
 
   #reserve(bytes: number): void {
-    const needed = this.#used + bytes;
-    if (needed <= this.#out.length) return;
-    const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.#out.length * 2, FIRST_ALLOCATION));
-    this.#out.copy(grown, 0, 0, this.#used);
-    this.#out = grown;
+    if (this.#used + bytes <= this.#out.length) return;
+    const begun = this.#used - this.#from;
+    const usual = Math.min(Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES), LAST_BLOCK_BYTES);
+    const block = Buffer.allocUnsafeSlow(Math.max(begun * 2 + bytes, usual));
+    this.#out.copy(block, 0, this.#from, this.#used);
+    this.#out = block;
+    this.#view = new DataView(block.buffer, block.byteOffset);
+    this.#from = 0;
+    this.#used = begun;
   }
 }
 

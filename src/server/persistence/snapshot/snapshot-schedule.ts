@@ -12,7 +12,10 @@ import { DEFAULT_SNAP_COUNT, type StorageConfig } from "../storage-facts.ts";
  * pays for a few nodes of a snapshot whatever the size of the tree.
  */
 const LOG_SHARE = 0.5;
-/** A replay takes its time for each txn. So a snapshot does not wait for more txns than this, or than there are nodes. */
+/**
+ * A start takes as long to replay a txn as to load three nodes. So a snapshot does not wait for more txns than this, or
+ * than a quarter of the nodes if that is more.
+ */
 const MOST_TXNS = 1_000_000;
 /** With slices of 2 ms, a snapshot then takes less than a third of the event loop's time. */
 const PAUSE_MS = 4;
@@ -96,7 +99,7 @@ export class SnapshotSchedule {
     const database = this.#database;
     const { txns, bytes } = this.#log;
     return (
-      bytes >= share * LOG_SHARE * snapshotBytesOf(database) || txns >= share * Math.max(MOST_TXNS, database.nodeCount)
+      bytes >= share * LOG_SHARE * snapshotBytesOf(database) || txns >= share * Math.max(MOST_TXNS, database.nodeCount / 4)
     );
   }
 }
