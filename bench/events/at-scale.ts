@@ -81,9 +81,11 @@ export const followerJoins: Event = (context) =>
       await follower.serves(START_TIMEOUT_MS);
       figures.push(figure(name, performance.now() - startedMs, "ms"));
     };
+    await follower.kill();
+    await comesBack("restart without load");
     const calm = await burst(ensemble, { ...load, windowMs: 4000 });
     await follower.kill();
-    await burst(ensemble, { ...load, windowMs: 0, during: () => comesBack("restart with its files") });
+    await burst(ensemble, { ...load, windowMs: 0, during: () => comesBack("restart") });
     await follower.kill();
     follower.wipe();
     const joining = await burst(ensemble, {

@@ -152,7 +152,7 @@ const LARGE_GOALS: readonly Goal[] = [
   atMost(
     "a follower's start with an empty disk, to a restart",
     1.5,
-    ownRatio("join", "start with an empty disk", "restart with its files"),
+    ownRatio("join", "start with an empty disk", "restart without load"),
   ),
   atMost(
     "others' p99 while it joins, to before",

@@ -4,7 +4,7 @@ import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { writeInitialMessage, writeNotification } from "../../../src/common/protocol/quorum/notification.ts";
 import { PacketType, writeQuorumPacket } from "../../../src/common/protocol/quorum/quorum-packet.ts";
-import { bytesOf, create, setData } from "../../../src/testing/support/raw-requests.ts";
+import { bytesOf, create, exists, setData } from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 /** A new server introduces itself on the election port. A member would take its connection back at once. */
@@ -47,6 +47,14 @@ export const CONNECTIONS: readonly Cost[] = [
         for (const socket of sockets) if (!socket.destroyed) socket.write(Buffer.alloc(1));
       }
       for (const socket of sockets) socket.destroy();
+    },
+  },
+  {
+    name: "sockets-close",
+    what: "opens 10,000 sessions with a watch each, and its process ends, so that all sockets close at once",
+    async ask(_, open) {
+      for (const _ of range(100))
+        await Promise.all(range(100).map(async () => (await open()).call([exists("/none", true)])));
     },
   },
   {

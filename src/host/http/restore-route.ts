@@ -63,7 +63,7 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
 /** Reads chunks as they arrive, while the server continues to serve. */
 async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<Database> {
   const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
-  const parser = new SnapshotParser(database, Number(request.headers["content-length"] ?? 0));
+  const parser = new SnapshotParser(database);
   for await (const chunk of request as AsyncIterable<Buffer>) parser.push(chunk);
   database.lastProcessedZxid = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree)) as Zxid;
   return database;

@@ -6,6 +6,7 @@ import { createTxn, StorageHarness, treeAfter } from "../../testing/support/stor
 const SEEDS = Array.from({ length: 150 }, (_, at) => at + 1);
 /** Log files have so many txns. */
 const CONFIG = { snapCount: 4 };
+const COMPRESSIONS = ["none", "gzip", "none", "snappy"] as const;
 
 class Run {
   readonly random: Random;
@@ -15,7 +16,7 @@ class Run {
 
   constructor(seed: number) {
     this.random = new Random(seed);
-    this.server = StorageHarness.fresh(CONFIG, seed);
+    this.server = StorageHarness.fresh({ ...CONFIG, compression: COMPRESSIONS[seed % 4]! }, seed);
   }
 
   /** The tree lags behind the log, as a follower's does. */
@@ -25,6 +26,8 @@ class Run {
     if (random.chance(0.1)) this.#append();
     if (random.chance(0.1) && this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
     if (random.chance(0.01)) storage.snapshot("count");
+    if (random.chance(0.02)) storage.snapshotIfDue();
+    if (random.chance(0.05)) storage.resumeSnapshot();
     if (random.chance(0.01)) storage.purge();
     storage.scrub();
     for (let steps = random.below(4); steps > 0; steps--) disk.step();
@@ -48,7 +51,9 @@ class Run {
     const { random, server } = this;
     server.settle();
     const area = random.chance(0.7) ? "log" : "snap";
-    const files = [...server.disk.files(area)].filter(([name]) => /^(log|snapshot)\.[0-9a-f]+$/.test(name));
+    const files = [...server.disk.files(area)].filter(([name]) =>
+      /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/.test(name),
+    );
     const [name, content] = random.pick(files.slice(-3));
     const at = random.below(content.findLastIndex((byte) => byte !== 0));
     if (random.chance(0.3)) server.disk.remove(area, name);
@@ -131,4 +136,18 @@ test("a recovery waits for the file that is being set aside", () => {
   expect(server.effects).toHaveLength(effects);
   server.settle();
   expect(server.lastZxid).toBe(3);
+});
+
+test("a damaged snapshot is set aside also if the new one of the same txn is compressed otherwise", () => {
+  const first = StorageHarness.fresh();
+  first.logDurably(1, 10);
+  first.takeSnapshot();
+  const server = first.restarted({ compression: "gzip" });
+  server.disk.put("snap", "snapshot.a", Buffer.from(server.disk.files("snap").get("snapshot.a")!).fill(7, 99, 100));
+  for (let steps = 0; steps < 200; steps++) {
+    server.storage.scrub();
+    server.settle();
+  }
+  expect(server.told.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);
+  expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual(["snapshot.a.gz"]);
 });

@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OPEN_ACL } from "./acl/acl.ts";
@@ -172,19 +173,12 @@ test("the result is the same wherever the body is divided, and whatever size is 
   const behind = Buffer.from("what follows");
   const wanted = load(bytes).database;
   const all = Buffer.concat([bytes, behind]);
-  for (const [size, promised] of [
-    [all.length, bytes.length],
-    [1, 0],
-    [13, 50 * bytes.length],
-    [1024, 300],
-    [5000, bytes.length],
-    [20_011, 1],
-  ] as const) {
+  for (const size of [all.length, 1, 13, 1024, 5000, 20_011]) {
     const database = new Database();
-    const loader = new TreeLoader(database, undefined, promised);
+    const loader = new TreeLoader(database);
     let at = 0;
     for (; !loader.done; at += size) loader.push(all.subarray(at, at + size));
-    const cut = `${size} bytes at a time, ${promised} promised`;
+    const cut = `${size} bytes at a time`;
     expect(loader.bodyBytes, cut).toBe(bytes.length);
     expect(Buffer.concat([loader.rest(), all.subarray(at)]), cut).toEqual(behind);
     expect(database.digest, cut).toEqual(wanted.digest);
@@ -208,4 +202,20 @@ test("an ACL of any length can be read, because it was acknowledged", () => {
   const loader = new TreeLoader(database);
   for (let slice = snapshot.next(100); slice !== null; slice = snapshot.next(100)) loader.push(slice);
   expect(database.tree.acl(database.tree.get("/x")!)).toEqual(acl);
+});
+
+test("nodes may come in any order in which parents precede their children, and each only once", () => {
+  const steps = fc.array(fc.tuple(fc.nat(), fc.constantFrom("a", "b", "ab", "ä")), { maxLength: 30 });
+  fc.assert(
+    fc.property(steps, (chosen) => {
+      const paths = [""];
+      for (const [parent, name] of chosen) paths.push(`${paths[parent % paths.length]}/${name}`);
+      const bodyOf = (all: readonly string[]) =>
+        all.reduce((body, path) => body.node(path, { data: path }), new Body()).end();
+      const distinct = [...new Set(paths)];
+      const { tree } = load(bodyOf(distinct));
+      for (const path of distinct.slice(1)) expect(String(tree.data(tree.get(path)!))).toBe(path);
+      if (distinct.length < paths.length) expect(failureOf(() => load(bodyOf(paths))).code).toBe("DUPLICATE_NODE");
+    }),
+  );
 });

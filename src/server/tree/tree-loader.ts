@@ -22,7 +22,7 @@ import {
 } from "./store/znode-records.ts";
 
 /**
- * `offset`: position of the entry in the body; `path` if it is known.
+ * `offset`: position of the entry in the body, and `path`, if they are known.
  * - BAD_LENGTH: a length or count below -1, or above the limit.
  * - BAD_PATH: not a valid node path.
  * - MISSING_PARENT, DUPLICATE_NODE: the nodes are in a wrong order.
@@ -33,9 +33,6 @@ export class TreeLoadError extends OperatingError<
 > {}
 
 const SLASH = 0x2f;
-const NODES_TO_ESTIMATE_FROM = 256;
-/** Lower bound for the estimate of the number of nodes, which must not reserve much more memory than the tree needs. */
-const LEAST_BYTES_PER_NODE = 128;
 /** Bytes of the next chunk to join at first; most entries are shorter. */
 const BRIDGE_BYTES = 1024;
 const SESSION_BYTES = 12;
@@ -76,16 +73,12 @@ export class TreeLoader {
   #waitingBytes = 0;
   #needed = 4;
   #consumed = 0;
-  /** Size of the whole body; 0 after the number of nodes has been estimated from it. */
-  #expectedBytes: number;
+  /** The node that was read last. */
+  #previous = ROOT;
 
-  /**
-   * Empties the database. When the loader is `done`, the caller sets `lastProcessedZxid`. `bodyBytes`: size of the
-   * whole body, 0 if unknown.
-   */
-  constructor(database: Database, maxFieldBytes = DEFAULT_MAX_FIELD_BYTES, bodyBytes = 0) {
+  /** Empties the database. When the loader is `done`, the caller sets `lastProcessedZxid`. */
+  constructor(database: Database, maxFieldBytes = DEFAULT_MAX_FIELD_BYTES) {
     database.empty();
-    this.#expectedBytes = bodyBytes;
     this.#database = database;
     this.#maxFieldBytes = maxFieldBytes;
   }
@@ -108,7 +101,6 @@ export class TreeLoader {
       this.#at = from;
       this.#readEntries(chunk.length);
     }
-    if (this.#expectedBytes > 0 && this.#database.store.count >= NODES_TO_ESTIMATE_FROM) this.#estimate();
     const rest = this.#bytes.subarray(this.#at);
     this.#waiting = rest.length === 0 ? [] : [rest];
     this.#waitingBytes = rest.length;
@@ -131,14 +123,6 @@ export class TreeLoader {
       at = this.#at;
     }
     return -1;
-  }
-
-  /** Estimates the number of nodes in the file from those read so far, and reserves room for them. */
-  #estimate(): void {
-    const { store } = this.#database;
-    const nodes = (this.#expectedBytes / this.#consumed) * store.count;
-    store.expectNodes(Math.min(nodes, this.#expectedBytes / LEAST_BYTES_PER_NODE));
-    this.#expectedBytes = 0;
   }
 
   #lookAt(bytes: Buffer): void {
@@ -309,11 +293,21 @@ export class TreeLoader {
     let slash = end - 1;
     while (slash > start && path[slash] !== SLASH) slash--;
     if (path[start] !== SLASH || slash === end - 1) throw this.#error("BAD_PATH", { pathEnd });
-    const parent = store.find(path, start, slash);
+    // All known servers write a node's descendants right after it.
+    let parent = store.findAbove(this.#previous, path, start, slash);
+    if (parent === NO_NODE) {
+      this.#index();
+      parent = store.find(path, start, slash);
+    }
     if (parent === NO_NODE) throw this.#error("MISSING_PARENT", { pathEnd });
-    const node = store.insertNew(parent, path, slash, end, this.#bytes, dataFrom, dataEnd);
-    if (node === NO_NODE) throw this.#error("DUPLICATE_NODE", { pathEnd });
-    return node;
+    this.#previous = store.append(parent, path, slash, end, this.#bytes, dataFrom, dataEnd);
+    return this.#previous;
+  }
+
+  #index(): void {
+    const { store, tree } = this.#database;
+    const twice = store.indexAppended();
+    if (twice !== NO_NODE) throw new TreeLoadError({ code: "DUPLICATE_NODE", path: tree.path(twice) });
   }
 
   #keyOf(fileKey: number): number {
@@ -329,6 +323,7 @@ export class TreeLoader {
 
   /** Releases the loader's uses of ACLs; those that no node uses are removed. */
   #finish(): void {
+    this.#index();
     for (const key of this.#keys.values()) this.#database.acls.release(key);
     this.#keys.clear();
     this.#database.loaded();

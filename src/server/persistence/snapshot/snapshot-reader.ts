@@ -29,9 +29,9 @@ export class SnapshotParser {
   #trailer: Buffer[] = [];
   #trailerBytes = 0;
 
-  /** Empties the database. `bytes`: size of the whole snapshot, 0 if unknown. */
-  constructor(database: Database, bytes = 0) {
-    this.#loader = new TreeLoader(database, undefined, bytes);
+  /** Empties the database. */
+  constructor(database: Database) {
+    this.#loader = new TreeLoader(database);
   }
 
   /** Throws SnapshotError or TreeLoadError; the database must then be cleared. The chunk must not change afterwards. */
@@ -104,7 +104,7 @@ export function loadSnapshot(
   database: Database,
   done: (verdict: SnapshotVerdict) => void,
 ): void {
-  const parser = new SnapshotParser(database, file.compression === "none" ? file.size : 0);
+  const parser = new SnapshotParser(database);
   let settled = false;
   const settle = (verdict: SnapshotVerdict): void => {
     settled = true;

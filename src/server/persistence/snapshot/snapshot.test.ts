@@ -1,4 +1,4 @@
-import { gzipSync } from "node:zlib";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { createTxn, StorageHarness, setDataTxn, treeAfter } from "../../../testing/support/storage-harness.ts";
@@ -140,6 +140,23 @@ describe("a snapshot", () => {
       server.logDurably(21, 30, 1000);
       resume(server);
       expect([server.pauses, server.last("SNAPSHOT_TAKEN")?.zxid]).toEqual([1, 20]);
+    });
+
+    test("gives way to one that somebody waits for, which has the txns since", () => {
+      const server = paused();
+      server.logDurably(21, 21);
+      server.takeSnapshot();
+      resume(server);
+      const files = server.names("snap").filter((name) => !name.includes("Epoch"));
+      expect([server.pauses, files]).toEqual([1, ["snapshot.0", "snapshot.15"]]);
+    });
+
+    test("gives way to one of the same txn", () => {
+      const server = paused();
+      server.takeSnapshot();
+      resume(server);
+      const again = server.restarted();
+      expect([again.replayed, again.treeState]).toEqual([[], server.treeState]);
     });
 
     test.for(["close", "recover", "postponeSnapshot"] as const)("writes nothing if %s comes in a pause", (call) => {
@@ -316,6 +333,27 @@ describe("formats", () => {
   test("a digest for zxid 0 is ignored", () => {
     const trailer = snapshotTrailer(sum, { zxid: 0 as Zxid, digest: { version: 2, hi: 0, lo: 0 } });
     expect(readTrailer(trailer, sum)).toEqual({ valid: true, digest: null });
+  });
+
+  test.for([
+    ["gzip", "snapshot.12c.gz"],
+    ["snappy", "snapshot.12c.snappy"],
+  ] as const)("a snapshot is written with %s, in slices", ([compression, name]) => {
+    const servers = ([compression, "none"] as const).map((compression) => {
+      const server = StorageHarness.fresh({ compression });
+      server.logDurably(1, 300, 2000);
+      server.msPerLook = 3;
+      server.takeSnapshot();
+      return server;
+    });
+    const [small, plain] = [
+      servers[0]!.disk.files("snap").get(name)!,
+      servers[1]!.disk.files("snap").get("snapshot.12c")!,
+    ];
+    expect(small.length).toBeLessThan(plain.length / 4);
+    if (compression === "gzip") expect(gunzipSync(small).equals(plain)).toBe(true);
+    const again = servers[0]!.restarted();
+    expect([again.replayed, again.treeState]).toEqual([[], servers[1]!.treeState]);
   });
 
   for (const [suffix, compress] of [

@@ -10,8 +10,8 @@ test("names with the same CRC-32 are found and removed as fast as others", () =>
   expect(new Set(names.map(String)).size).toBe(names.length);
   const store = new ZnodeStore(true);
   const startedMs = performance.now();
-  const nodes = names.map((name) => store.insertNew(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0));
-  expect(store.insertNew(ROOT, names[9999]!, 0, names[0]!.length, Buffer.alloc(0), 0, 0)).toBe(NO_NODE);
+  const nodes = names.map((name) => store.append(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0));
+  expect(store.indexAppended()).toBe(NO_NODE);
   for (const [at, name] of names.entries()) expect(store.find(name, 0, name.length)).toBe(nodes[at]);
   for (const [at, name] of names.entries()) {
     if (at % 2 === 0) store.remove(store.findChild(ROOT, name, 0, name.length));
@@ -20,6 +20,15 @@ test("names with the same CRC-32 are found and removed as fast as others", () =>
   expect(performance.now() - startedMs).toBeLessThan(10_000);
   const found = names.map((name) => store.find(name, 0, name.length) !== NO_NODE);
   expect(found).toEqual(names.map((_, at) => at % 2 === 1));
+});
+
+test.each([0, 39])("among equal CRCs, a second node with the name %i is noticed", (twice) => {
+  const store = new ZnodeStore(true);
+  const names = collidingNames(40).map((name) => Buffer.from(`/${name}`));
+  const nodes = [...names, names[twice]!].map((name) =>
+    store.append(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0),
+  );
+  expect(store.indexAppended()).toBe(nodes.at(-1));
 });
 
 test("among equal CRCs, a search for a child builds no path, and only exact paths are found", () => {

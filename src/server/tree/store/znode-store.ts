@@ -61,6 +61,8 @@ export class ZnodeStore extends ZnodeRecords {
   readonly #recent = new RecentPath();
   #count = 0;
   #bytes = 0;
+  /** The number of the last records that are not in the index yet. */
+  #appended = 0;
 
   /** `digest`: whether to maintain CONTENT_CRC. */
   constructor(digest: boolean) {
@@ -79,6 +81,7 @@ export class ZnodeStore extends ZnodeRecords {
     this.childLists = new ChildLists();
     this.releaseAll();
     this.#bytes = 0;
+    this.#appended = 0;
     this.#addRoot();
   }
 
@@ -266,11 +269,6 @@ export class ZnodeStore extends ZnodeRecords {
     return this.#crowded.size === 0 ? NO_NODE : (this.#crowded.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE);
   }
 
-  /** Reserves room in the index for this many nodes, so that it need not grow while they are added. */
-  expectNodes(nodes: number): void {
-    this.#index.reserve(nodes);
-  }
-
   /**
    * Adds a child named `bytes[slash + 1, end)`, which must not exist yet, with a stat of zeros. It is inserted before
    * its siblings, so that a running snapshot does not meet new nodes among those still to be visited. `contentCrc`:
@@ -279,6 +277,7 @@ export class ZnodeStore extends ZnodeRecords {
   insert(parent: Znode, bytes: Uint8Array, slash: number, end: number, data: Uint8Array | null, contentCrc = 0): Znode {
     const pathCrc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
     const node = this.#enter(parent, bytes, slash, end, pathCrc, data === null ? -1 : data.length);
+    this.#addToIndex(node);
     const crc = contentCrc === 0 ? this.#contentCrc(pathCrc, data) : contentCrc;
     if (data !== null) this.cellBytes(node).set(data, this.dataOffset(node));
     this.setWord(node, CONTENT_CRC, crc);
@@ -286,10 +285,10 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /**
-   * Like `insert`, with the data at `source[from, to)` (`to` is -1 for null). Returns NO_NODE if the node exists
-   * already.
+   * For the loader, after `reset` and before any `remove`. Like `insert`, with the data at `source[from, to)` (`to` is -1
+   * for null), but the node cannot be found before `indexAppended`.
    */
-  insertNew(
+  append(
     parent: Znode,
     bytes: Uint8Array,
     slash: number,
@@ -299,7 +298,7 @@ export class ZnodeStore extends ZnodeRecords {
     to: number,
   ): Znode {
     const pathCrc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
-    if (this.#childWith(pathCrc, parent, bytes, slash, end) !== NO_NODE) return NO_NODE;
+    this.#appended++;
     const node = this.#enter(parent, bytes, slash, end, pathCrc, to < 0 ? -1 : to - from);
     if (to > from) {
       const cell = this.cellBytes(node);
@@ -309,6 +308,34 @@ export class ZnodeStore extends ZnodeRecords {
     }
     this.setWord(node, CONTENT_CRC, to < 0 || !this.#digest ? pathCrc : crc32(source, from, to, pathCrc));
     return node;
+  }
+
+  /**
+   * Enters the appended nodes into the index. That is faster for all at once, since their number is known and the
+   * processor can wait for several cache misses at a time.
+   * @returns a node whose path occurs twice, which leaves the store unusable; otherwise NO_NODE
+   */
+  indexAppended(): Znode {
+    this.#index.reserve(this.#count);
+    for (; this.#appended > 0; this.#appended--) {
+      const node = (ROOT + this.#count - this.#appended) as Znode;
+      const [slash, end] = [this.cellOffset(node) - 1, this.dataOffset(node)];
+      if (this.#childWith(this.pathCrc(node), this.parent(node), this.cellBytes(node), slash, end) !== NO_NODE)
+        return node;
+      this.#addToIndex(node);
+    }
+    return NO_NODE;
+  }
+
+  /** `node` or the one above it that has the path `bytes[start, end)`; NO_NODE if none has. It needs no index. */
+  findAbove(node: Znode, bytes: Uint8Array, start: number, end: number): Znode {
+    let here = node;
+    while (this.pathBytes(here) > end - start) here = this.parent(here);
+    return this.pathBytes(here) === end - start && this.#hasPath(here, bytes, end) ? here : NO_NODE;
+  }
+
+  #addToIndex(node: Znode): void {
+    if (!this.#index.add(node)) this.#crowded.set(this.#crowdedKey(node), node);
   }
 
   /** Adds a child without its data, and reserves room for the data after the name. */
@@ -330,7 +357,6 @@ export class ZnodeStore extends ZnodeRecords {
     const system = this.isSystem(parent) || this.#isSystemRoot(parent);
     page[at + MARKS] = (this.snapshotsStarted << 1) | (system ? 1 : 0);
     this.#link(parent, node);
-    if (!this.#index.add(node)) this.#crowded.set(this.#crowdedKey(node), node);
     this.#count++;
     this.#bytes += page[at + PATH_BYTES]! + dataBytes;
     return node;
