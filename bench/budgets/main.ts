@@ -28,7 +28,7 @@ const command = commandLine(
   Exit code: 0 no client was affected by another, 1 some client was, 2 wrong usage.`,
 )
   .argument("[names...]", "only these kinds of requests")
-  .option("--list", "show the names")
+  .option("--list", "show the names, and the budgets above 100 ms with their reasons")
   .addOption(
     new Option("--peer <system>", "the servers to test").choices(["zoetrope", "zookeeper"]).default("zoetrope"),
   )
@@ -73,7 +73,11 @@ interface Answers {
 
 await runTool(command, async (names, { list, peer, logs }) => {
   if (list) {
-    process.stdout.write(`${formatTable([...COSTS, ...BUSY].map(({ name, what }) => [name, what])).join("\n")}\n`);
+    const rows = [...COSTS, ...BUSY].flatMap(({ name, what, budget }: Pick<Cost, "name" | "what" | "budget">) => [
+      [name, what],
+      ...(budget === undefined ? [] : [["", `may take ${budget.ms} ms: ${budget.because}`]]),
+    ]);
+    process.stdout.write(`${formatTable(rows).join("\n")}\n`);
     return 0;
   }
   const unknown = names.find((name) => ![...COSTS, ...BUSY].some((cost) => cost.name === name));
@@ -155,7 +159,8 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   await client.leave();
   prioritize(constants.priority.PRIORITY_NORMAL);
   const running = ensemble.running.length === ensemble.servers.length;
-  const fair = isFair(waits) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
+  const fair =
+    isFair(waits, cost.budget?.ms ?? MOST_WAIT_MS) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
   const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);
   printResult(
     fair,
@@ -171,8 +176,8 @@ function printResult(fair: boolean, name: string, details: string): void {
   process.stdout.write(`${formatRow([fair ? "ok" : "FAIL", name, details], [4, 20])}\n`);
 }
 
-function isFair({ workMs, unanswered, lostConnections }: Waits): boolean {
-  return lostConnections === 0 && unanswered === 0 && (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= MOST_WAIT_MS;
+function isFair({ workMs, unanswered, lostConnections }: Waits, mostMs: number): boolean {
+  return lostConnections === 0 && unanswered === 0 && (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= mostMs;
 }
 
 /** The 99th percentile and the maximum. */

@@ -52,6 +52,7 @@ export const CONNECTIONS: readonly Cost[] = [
   {
     name: "sockets-close",
     what: "opens 10,000 sessions with a watch each, and its process ends, so that all sockets close at once",
+    budget: { ms: 500, because: "the kernel reports sockets in order, and it and Node need some 30 µs to close each" },
     async ask(_, open) {
       for (const _ of range(100))
         await Promise.all(range(100).map(async () => (await open()).call([exists("/none", true)])));

@@ -18,6 +18,8 @@ export interface Place {
 export interface Cost {
   readonly name: string;
   readonly what: string;
+  /** The longest that the server may work while another client waits, if it cannot keep to the usual 100 ms. */
+  readonly budget?: { readonly ms: number; readonly because: string };
   /** Default: one standalone server with its own settings. */
   readonly servers?: number;
   /** Id of a server that is an observer. The well-behaved client does not use it. */

@@ -68,6 +68,7 @@ export const READS: readonly Cost[] = [
   {
     name: "long-children",
     what: "50 clients list 30 children with names of 1 MB",
+    budget: { ms: 250, because: "one answer of 30 MB is written in one step, so that it shows one state of the tree" },
     async ask(_, open) {
       const clients = await Promise.all(range(50).map(open));
       for (const i of range(30)) await clients[0]?.call([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);

@@ -74,6 +74,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "recursive-levels",
     what: "watches each of 3,000 levels of a path recursively, and writes at its bottom",
+    budget: { ms: 200, because: "one multi looks up 300,000 watched paths, and its events precede any later answer" },
     async ask(_, open) {
       const client = await open();
       const paths = range(3000).map((i) => "/d".repeat(i + 1));
@@ -101,6 +102,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "multi-events",
     what: "60 clients watch a node that one multi changes 10,000 times",
+    budget: { ms: 400, because: "all events of a txn are queued before any later answer" },
     async ask(_, open) {
       const writer = await open();
       await writer.call([create("/a")]);

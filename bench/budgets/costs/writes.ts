@@ -10,6 +10,10 @@ export const WRITES: readonly Cost[] = [
   {
     name: "multis",
     what: "pipelines multis of a megabyte: 100 of 40,000 checks, 20 of 10,000 creates and as many deletes",
+    budget: {
+      ms: 300,
+      because: "a multi is prepared in one step and applied in another, so that nobody sees a part of it",
+    },
     async ask(_, open) {
       const client = await open();
       await client.call([create("/a")]);
@@ -52,6 +56,7 @@ export const WRITES: readonly Cost[] = [
   {
     name: "session-end",
     what: "closes a session that owns 200,000 ephemeral nodes",
+    budget: { ms: 300, because: "one txn deletes all nodes of a session" },
     async ask(_, open) {
       const client = await open();
       await createMany(client, "/mine", 200_000, EPHEMERAL);
@@ -61,6 +66,7 @@ export const WRITES: readonly Cost[] = [
   {
     name: "many-sessions",
     what: "abandons 10,000 sessions with a node each, thousands of which expire together",
+    budget: { ms: 300, because: "all sessions that are due in a tick expire in it, at some 30 µs each" },
     settings: ["tickTime=2000"],
     async ask(_, open) {
       for (const group of range(100)) {
