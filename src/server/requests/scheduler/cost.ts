@@ -22,6 +22,11 @@ export const WORK_OF_WRITE = 1;
  * earlier ones are applied, whoever sent them, which takes some 15 µs for each.
  */
 export const MOST_WAITING_BESIDE_OTHERS = 64;
+/**
+ * Paused connections are resumed in a turn until they have added so many waiting requests. If one turn used up
+ * globalOutstandingLimit, the loop would have nothing to do while the disk writes that group, and the disk nothing before.
+ */
+export const WAITING_OF_PAUSED = 250;
 /** For each watch event that a write causes. */
 export const WORK_OF_EVENT = 0.25;
 /** Writes with shorter records have no additional cost. */

@@ -76,6 +76,25 @@ test("above the limit of pending requests, connections with pending requests are
   expect([busy.paused, quiet.paused]).toEqual([false, false]);
 });
 
+test("paused writers fill the limit of pending requests over several turns, so that the disk can begin", () => {
+  const server = new StandaloneServer();
+  const clients = Array.from({ length: 60 }, () => server.connect());
+  clients[0]!.one(...op.create("/n"));
+  server.immediate = false;
+  for (const client of clients) flood(client, 50, op.setData("/n", ""));
+  server.commit();
+  const pending = [1, 2, 3, 4, 5].map(() => {
+    server.endTurn();
+    return Math.round(server.counters.outstanding / 100);
+  });
+  expect(pending).toEqual([3, 6, 9, 10, 10]);
+  for (let turn = 0; turn < 10; turn++) {
+    server.commit();
+    server.endTurn();
+  }
+  expect(clients.map((client) => client.replies().length)).toEqual(Array(60).fill(50));
+});
+
 test("a client that does not read its watch events is disconnected when they exceed the limit", () => {
   const server = new StandaloneServer();
   const [slow, writer] = [server.connect(), server.connect()];

@@ -15,6 +15,7 @@ import {
   COSTLY_WORK,
   isCostly,
   mayBeCostly,
+  WAITING_OF_PAUSED,
   WORK_OF_EVENT,
   WORK_OF_PAUSED,
   WORK_OF_TURN,
@@ -277,12 +278,14 @@ export class Scheduler {
     const paused = this.#paused;
     this.#paused = [];
     const waiting: ClientConnection[] = [];
+    const { counters } = this.#options;
+    const mostWaiting = counters.outstanding + WAITING_OF_PAUSED;
     let work = 0;
     let again = false;
     this.#costlyWaits = false;
     for (const connection of paused) {
       if (!isPaused[connection.state]) continue;
-      const awaitsTurn = work > WORK_OF_PAUSED || this.#awaitsTurn(connection);
+      const awaitsTurn = work > WORK_OF_PAUSED || counters.outstanding > mostWaiting || this.#awaitsTurn(connection);
       if (!awaitsTurn && isRunnable(connection.queue.head)) this.#executor.advance(connection);
       if (awaitsTurn || !this.#mayResume(connection)) {
         again ||= awaitsTurn || isRunnable(connection.queue.head);
