@@ -36,7 +36,12 @@ const DeleteContainerTxn = record({ type: tag(OpCode.deleteContainer), path: ust
 const SetDataTxn = record(
   { type: tag(OpCode.setData), ...versioned },
   {
-    read: (reader) => ({ type: OpCode.setData, path: ustring.read(reader), data: reader.buffer(), version: reader.int() }),
+    read: (reader) => ({
+      type: OpCode.setData,
+      path: ustring.read(reader),
+      data: reader.buffer(),
+      version: reader.int(),
+    }),
     write(writer, { path, data, version }) {
       writer.ustring(path);
       writer.buffer(data);

@@ -98,7 +98,11 @@ export class TreeSnapshotter implements TreeCursor {
       return head;
     }
     if (this.#state === "ended") return null;
-    for (let nodes = 0; nodes < budgetNodes && this.#used - this.#from < this.#sliceBytes && this.#next !== NO_NODE; nodes++) {
+    for (
+      let nodes = 0;
+      nodes < budgetNodes && this.#used - this.#from < this.#sliceBytes && this.#next !== NO_NODE;
+      nodes++
+    ) {
       this.#step();
     }
     if (this.#next === NO_NODE) {

@@ -99,7 +99,8 @@ export class SnapshotSchedule {
     const database = this.#database;
     const { txns, bytes } = this.#log;
     return (
-      bytes >= share * LOG_SHARE * snapshotBytesOf(database) || txns >= share * Math.max(MOST_TXNS, database.nodeCount / 4)
+      bytes >= share * LOG_SHARE * snapshotBytesOf(database) ||
+      txns >= share * Math.max(MOST_TXNS, database.nodeCount / 4)
     );
   }
 }
