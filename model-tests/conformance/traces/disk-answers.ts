@@ -43,7 +43,7 @@ export class DiskAnswers {
     if (asked === undefined) return; // The result of a read or a removal, on which no fact depends.
     this.#asked.delete(id);
     const { operation, file, sync, upTo } = asked;
-    if (operation === "disk.rename") this.#names.add(file);
+    if (operation === "disk.rename") this.#names.add(file.replace(COMPRESSED, ""));
     else if (file.startsWith("log/")) {
       if ((sync || !this.#forceSync) && upTo > this.#logged) this.#logged = upTo;
     } else if (sync) {
@@ -74,6 +74,9 @@ export class DiskAnswers {
 
 const ACCEPTED_EPOCH = "snap/acceptedEpoch";
 const EPOCH_FILES = [ACCEPTED_EPOCH, "snap/currentEpoch"];
+
+/** SNAPSHOT_TAKEN names the zxid alone. */
+const COMPRESSED = /\.(gz|snappy)$/;
 
 /** Only one snapshot is written at a time. */
 const SNAPSHOT_IN_MAKING = "snapshot";
