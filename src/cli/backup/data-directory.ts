@@ -225,7 +225,7 @@ export class DataDirectory {
         continue;
       }
       database.lastProcessedZxid = file.zxid;
-      const unusable = earlier.map((one) => one.zxid).filter((one) => one > file.zxid);
+      const unusable = earlier.filter((one) => one.zxid > file.zxid);
       const ofReplay: Report[] = [];
       await this.#replay(database, verdict, limit, unusable, (report) => ofReplay.push(report));
       if (zxid !== null && database.lastProcessedZxid < zxid) {
@@ -330,7 +330,7 @@ export class DataDirectory {
     database: Database,
     { digest }: Extract<SnapshotVerdict, { type: "whole" }>,
     limit: Zxid,
-    unusable: readonly Zxid[],
+    unusable: readonly SnapshotFile[],
     report: (report: Report) => void,
   ): Promise<void> {
     const logs = await this.logs();

@@ -253,7 +253,7 @@ export class Recovery {
       database,
       logs: this.#logs,
       limit: this.#truncateTo,
-      unusable: this.#snapshots.map((file) => file.zxid).filter((zxid) => zxid > database.lastProcessedZxid),
+      unusable: this.#snapshots.filter(({ zxid }) => zxid > database.lastProcessedZxid),
       digest: this.#digest,
       committed: config.digestEnabled ? committed : null,
       ...(this.#mayRepair && {

@@ -11,7 +11,7 @@ import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { decodeTxn, type Txn } from "../../../common/protocol/txn.ts";
 import type { Database } from "../../tree/database.ts";
 import type { DiskClient } from "../disk-client.ts";
-import { type LogFile, logsFrom, snapshotName } from "../file-names.ts";
+import { type LogFile, logsFrom, type SnapshotFile } from "../file-names.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
 import type { LoggedTxn, ReplayedTxn, StorageFailure } from "../storage-facts.ts";
 import {
@@ -33,8 +33,8 @@ export interface LogReplayOptions {
   readonly logs: readonly LogFile[];
   /** Last zxid to keep; null = keep all. */
   readonly limit: Zxid | null;
-  /** Zxids of newer snapshots that could not be loaded. */
-  readonly unusable: readonly Zxid[];
+  /** Newer snapshots that could not be loaded. */
+  readonly unusable: readonly SnapshotFile[];
   /** Digest section of the loaded snapshot. */
   readonly digest: SnapshotDigest | null;
   /** Later txns are not applied but returned, unless the snapshot may show parts of them; null = all are applied. */
@@ -54,6 +54,7 @@ export interface LogReplayOptions {
 export class LogReplay {
   readonly #options: LogReplayOptions;
   readonly #walk: LogWalk;
+  readonly #unusable: readonly Zxid[];
   readonly #digest: SnapshotDigest | null;
   /** Last zxid in the tree. */
   #last: Zxid;
@@ -83,6 +84,7 @@ export class LogReplay {
 
   constructor(options: LogReplayOptions) {
     this.#options = options;
+    this.#unusable = options.unusable.map(({ zxid }) => zxid);
     this.#last = options.database.lastProcessedZxid;
     // Replay would never reach a digest that is older than the snapshot's name; Java ignores it too.
     this.#digest = options.digest !== null && options.digest.zxid >= this.#last ? options.digest : null;
@@ -119,7 +121,7 @@ export class LogReplay {
       return "stop";
     }
     if (!follows(this.#last, zxid)) return this.#gap(zxid, file, offset);
-    if (leapsOver(this.#options.unusable, this.#last, zxid)) return this.#gap(zxid, file, offset);
+    if (leapsOver(this.#unusable, this.#last, zxid)) return this.#gap(zxid, file, offset);
     if (this.#headless !== null) return this.#refuseHeadless(this.#headless);
     let txn: Txn;
     const { entry } = scanner;
@@ -200,8 +202,8 @@ export class LogReplay {
    * A snapshot gets its name only when it is complete, so a crash does not explain an unusable one. Its txns may have
    * been acknowledged.
    */
-  #refuseLost(snapshot: Zxid): void {
-    const file = `snap/${snapshotName(snapshot)}`;
+  #refuseLost(snapshot: SnapshotFile): void {
+    const file = `snap/${snapshot.name}`;
     const message = `${file} cannot be used, and the log ends before it, at ${formatZxid(this.#last)}.`;
     this.#options.refused({ code: "SNAPSHOT_LOST", message, advice: wayOut(formatZxid(this.#last)), file, offset: 0 });
   }
@@ -252,7 +254,7 @@ export class LogReplay {
 
   #done(): void {
     const { logs, limit, unusable } = this.#options;
-    const lost = unusable.find((zxid) => zxid > this.#last);
+    const lost = unusable.find(({ zxid }) => zxid > this.#last);
     if (lost !== undefined) return this.#refuseLost(lost);
     if (this.#headless !== null && this.#headless.zxid <= this.#last) return void this.#refuseHeadless(this.#headless);
     const gap = this.#hiddenGap();
