@@ -9,6 +9,8 @@ const GENERATOR = fileURLToPath(new URL("./generator.js", import.meta.url));
 const PATIENCE_MS = 120_000;
 /** Additional time per session: a busy machine opens and closes them this slowly. */
 const PER_SESSION_MS = 20;
+/** Additional time per znode that is written before a load. */
+const PER_NODE_MS = 0.5;
 
 type Acts = { readonly [M in Moment]?: () => Promise<void> | void };
 
@@ -41,6 +43,7 @@ function givenMs(job: Job): number {
   if (job.kind === "turns") return job.loads.length * PATIENCE_MS;
   if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + PATIENCE_MS;
   if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + PATIENCE_MS;
+  if (job.kind === "prepare" && job.work.kind === "mix") return job.work.nodes * PER_NODE_MS + PATIENCE_MS;
   if (job.kind === "held-watches") return 3 * PATIENCE_MS;
   return PATIENCE_MS;
 }
