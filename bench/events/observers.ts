@@ -8,7 +8,8 @@ import type { Figure } from "../results.ts";
 import { burst, type Event, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
 
 const VOTERS = 3;
-const WRITES_PER_SECOND = 5000;
+/** At the lower rate each write is sent alone. At the higher one, busy servers send many at once, which hides the cost. */
+const WRITES_PER_SECOND = [500, 5000];
 const IDLE_SESSIONS = 10_000;
 /** Each idle session pings twice in this time. */
 const IDLE_MS = 20_000;
@@ -22,10 +23,12 @@ export const observers: Event = async (context) => {
       await warm(ensemble, smallWork(50), 4000);
       const followers = (await ensemble.followers()).filter(({ id }) => id <= VOTERS);
       const watched = [leader, ...ids.slice(0, 1).map((id) => ensemble.server(id))];
-      const load = { work: smallWork(0), sessions: 60, outstanding: 1, ratePerSecond: WRITES_PER_SECOND };
-      const writes = new CoreShares(watched);
-      await burst(ensemble, { ...load, on: followers, warmUpMs: 1000, windowMs: 0, during: () => writes.over(6000) });
-      figures.push(...writes.figures(`${count} observers, ${WRITES_PER_SECOND} writes/s`));
+      for (const ratePerSecond of WRITES_PER_SECOND) {
+        const load = { work: smallWork(0), sessions: 60, outstanding: 1, ratePerSecond, on: followers };
+        const writes = new CoreShares(watched);
+        await burst(ensemble, { ...load, warmUpMs: 2000, windowMs: 0, during: () => writes.over(8000) });
+        figures.push(...writes.figures(`${count} observers, ${ratePerSecond} writes/s`));
+      }
       if (count === 2) figures.push(...(await readers(ensemble, leader, watched[1]!)));
     });
   }
