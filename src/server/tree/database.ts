@@ -217,6 +217,7 @@ export class Database {
     this.store.reset();
     this.acls.clear();
     this.owned.reset();
+    this.#quotas.reset();
     this.#digest?.clear();
     this.#history.clear();
     this.sessions.clear();

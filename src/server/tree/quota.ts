@@ -64,6 +64,11 @@ export class Quotas {
     this.#store = store;
   }
 
+  /** Called when the store is reset, after which the cached record may not exist. */
+  reset(): void {
+    this.#top = NO_NODE;
+  }
+
   /** Whether any path has a quota. */
   get exist(): boolean {
     const top = this.#findTop();

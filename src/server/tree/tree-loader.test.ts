@@ -219,3 +219,22 @@ test("nodes may come in any order in which parents precede their children, and e
     }),
   );
 });
+
+test("a tree replaces one of any size", () => {
+  const bodyOf = (count: number) =>
+    Array.from({ length: count })
+      .reduce((body: Body, _, at) => body.node(`/n${at}`), new Body().node(""))
+      .end();
+  const count = fc.nat(40).map((hundreds) => hundreds * 100);
+  fc.assert(
+    fc.property(count, fc.option(count), (before, after) => {
+      const { database } = load(bodyOf(before));
+      const fresh = after === null ? new Database() : load(bodyOf(after)).database;
+      if (after === null) database.clear();
+      else new TreeLoader(database).push(bodyOf(after));
+      for (const each of [database, fresh]) each.edits.create("/x", null, OPEN_ACL, 0n, 0, 1, 0);
+      expect([database.nodeCount, database.digest]).toEqual([fresh.nodeCount, fresh.digest]);
+    }),
+    { numRuns: 30 },
+  );
+});
