@@ -185,3 +185,12 @@ test("closing waits for the writes that are under way", async () => {
   await disk.close();
   expect(readFileSync(join(root, "logs/version-2/log.1"), "utf8")).toBe("onetwo");
 });
+
+test.for([[], [""], ["", ""], ["", "a", ""]])("parts are written also if they are empty: %#", async (texts) => {
+  const bytes = texts.map((text) => Buffer.from(text));
+  for (const area of ["snap", "log"] as const) {
+    await perform(list(area));
+    expect(await perform({ ...write("file", 0, ""), area, bytes })).toMatchObject([{ type: "DISK_DONE" }]);
+    expect(await perform({ ...read("file", 0, 9), area })).toMatchObject([{ bytes: Buffer.concat(bytes) }]);
+  }
+});

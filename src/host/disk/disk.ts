@@ -296,7 +296,7 @@ function failed(id: number, { code, message }: NodeJS.ErrnoException): DiskInput
 }
 
 async function writeAll(handle: FileHandle, bytes: readonly Buffer[], offset: number): Promise<void> {
-  let left = bytes;
+  let left: readonly Buffer[] = bytes.filter((part) => part.length > 0);
   let position = offset;
   while (left.length > 0) {
     const { bytesWritten } = await handle.writev(left, position);
