@@ -1,6 +1,6 @@
 /** `/commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): takes a snapshot and sends the file. */
 import { createReadStream, statSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ZERO_ZXID } from "../../../spec/vocabulary.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
@@ -61,7 +61,11 @@ function file(zxid: number, path: string, streaming: boolean): HttpAnswer {
       headers: { ...headers, "content-type": "application/json" },
       body: '{\n  "command" : "snapshot",\n  "error" : null\n}',
     };
-  const type = { "content-type": "application/octet-stream", "content-length": String(size) };
+  const type = {
+    "content-type": "application/octet-stream",
+    "content-length": String(size),
+    "content-disposition": `attachment; filename="${basename(path)}"`,
+  };
   return { headers: { ...headers, ...type }, body: createReadStream(path) };
 }
 

@@ -486,6 +486,8 @@ export class Storage {
       database,
       environment,
       compression: config.compression,
+      // The leader waits for it, and only for initLimit.
+      isUrgent: cause === "sync",
       // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.
       digestEnabled: config.digestEnabled && cause !== "sync",
       pause: cause === "due" ? pause : undefined,

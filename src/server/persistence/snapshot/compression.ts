@@ -30,11 +30,12 @@ const BLOCK_BYTES = 32 * 1024;
 /** Longer blocks are damage. */
 const MAX_BLOCK_BYTES = 4 * 2 ** 20;
 
-export function compressor(method: SnapshotCompression, output: Output): ByteStream {
+/** `isUrgent`: gzip, which takes up to 80 ms per MB, only wraps the bytes. */
+export function compressor(method: SnapshotCompression, output: Output, isUrgent = false): ByteStream {
   if (method === "none") return { push: output, end: () => {} };
   if (method === "snappy") return snappyCompressor(output);
   // The fastest level, because this runs on the event loop.
-  const deflate = new Deflate({ gzip: true, level: 1 });
+  const deflate = new Deflate({ gzip: true, level: isUrgent ? 0 : 1 });
   deflate.onData = (bytes) => output(bufferOf(bytes));
   return { push: (bytes) => deflate.push(bytes), end: () => deflate.push(new Uint8Array(0), true) };
 }

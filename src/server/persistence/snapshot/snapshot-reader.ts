@@ -86,6 +86,9 @@ export type SnapshotVerdict =
   | { readonly type: "unusable"; readonly reason: string }
   | { readonly type: "failed"; readonly failure: StorageFailure };
 
+const UNFINISHED =
+  "its end is not that of a complete snapshot (the name of a compressed one must end with .gz or .snappy)";
+
 /** Checks only the first or last bytes, as SnapStream.isValidSnapshot does. */
 export function inspectSnapshot(disk: DiskClient, file: SnapshotFile, done: (verdict: SnapshotVerdict) => void): void {
   const { offset, mark } = finishedMark(file);
@@ -93,7 +96,11 @@ export function inspectSnapshot(disk: DiskClient, file: SnapshotFile, done: (ver
   disk.read("snap", file.name, offset, mark.length, (failure, bytes) => {
     if (failure !== null) done({ type: "failed", failure });
     else if (bytes.equals(mark)) done({ type: "whole", digest: null });
-    else done({ type: "unusable", reason: "its end (or beginning) is not that of a complete snapshot" });
+    else
+      done({
+        type: "unusable",
+        reason: file.compression === "none" ? UNFINISHED : "it does not begin as its suffix says",
+      });
   });
 }
 

@@ -20,6 +20,8 @@ const SLICE_MS = 2;
  * every node.
  */
 const NODES_AT_A_TIME = 64;
+/** gzip takes up to a slice for this many bytes. */
+const COMPRESSED_AT_A_TIME = 32 * 1024;
 /**
  * The file is synced after this many bytes, because each sync of the log waits for all earlier writes to the disk. With
  * 8 MB, log syncs waited twice as long.
@@ -33,6 +35,8 @@ export interface SnapshotWriterOptions {
   readonly digestEnabled: boolean;
   /** Default: none. */
   readonly compression?: SnapshotCompression;
+  /** Whether the time to write the file matters more than its size. */
+  readonly isUrgent?: boolean;
   /** Called after each slice; it calls `next` when the next one may be written. Default: at once. */
   readonly pause?: ((next: () => void) => void) | undefined;
   /** Calls back once everything in the log up to now is durable. */
@@ -53,6 +57,9 @@ export class SnapshotWriter {
   readonly #source: TreeSnapshotter;
   readonly #temporary: string;
   readonly #stream: ByteStream;
+  readonly #pieceBytes: number;
+  /** What is serialised and has not entered the stream. */
+  #rest: Buffer = Buffer.alloc(0);
   /** What has left the stream since the last write. */
   readonly #unwritten: Buffer[] = [];
   #offset = 0;
@@ -65,7 +72,9 @@ export class SnapshotWriter {
     this.zxid = options.database.lastProcessedZxid;
     this.#source = new TreeSnapshotter(options.database);
     this.#temporary = unfinishedSnapshotName(this.zxid);
-    this.#stream = compressor(options.compression ?? "none", (bytes) => this.#unwritten.push(bytes));
+    const { compression = "none", isUrgent } = options;
+    this.#stream = compressor(compression, (bytes) => this.#unwritten.push(bytes), isUrgent);
+    this.#pieceBytes = compression === "none" ? Number.POSITIVE_INFINITY : COMPRESSED_AT_A_TIME;
   }
 
   get pauses(): boolean {
@@ -73,7 +82,9 @@ export class SnapshotWriter {
   }
 
   start(): void {
-    this.#add(snapshotHeader());
+    const header = snapshotHeader();
+    this.#sum = adler32(this.#sum, header, 0, header.length);
+    this.#stream.push(header);
     this.#slice();
   }
 
@@ -84,11 +95,6 @@ export class SnapshotWriter {
     this.#options.disk.remove("snap", this.#temporary, () => removed());
   }
 
-  #add(bytes: Buffer): void {
-    this.#sum = adler32(this.#sum, bytes, 0, bytes.length);
-    this.#stream.push(bytes);
-  }
-
   #slice(): void {
     if (this.#over) return;
     const { environment, database, pause = (next) => next() } = this.#options;
@@ -96,17 +102,24 @@ export class SnapshotWriter {
     let size = 0;
     do {
       if (this.#source.abandoned) return this.#options.overtaken();
-      const part = this.#source.next(NODES_AT_A_TIME);
-      if (part === null) break;
-      this.#add(part);
-      size += part.length;
-    } while (!this.#source.ended && size < database.sliceBytes && environment.monotonicMs() < until);
-    if (this.#source.ended) this.#last();
-    else this.#write(this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => pause(() => this.#slice()));
+      if (this.#rest.length === 0) this.#rest = this.#serialise();
+      const piece = this.#rest.subarray(0, this.#pieceBytes);
+      this.#rest = this.#rest.subarray(piece.length);
+      this.#stream.push(piece);
+      size += piece.length;
+      if (this.#source.ended && this.#rest.length === 0) return this.#last();
+    } while (size < database.sliceBytes && environment.monotonicMs() < until);
+    this.#write(this.#offset - this.#synced >= SYNC_EVERY_BYTES, () => pause(() => this.#slice()));
+  }
+
+  /** The next nodes, and the trailer with the last of them. */
+  #serialise(): Buffer {
+    const part = this.#source.next(NODES_AT_A_TIME)!;
+    this.#sum = adler32(this.#sum, part, 0, part.length);
+    return this.#source.ended ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())]) : part;
   }
 
   #last(): void {
-    this.#stream.push(snapshotTrailer(this.#sum, this.#digest()));
     this.#stream.end();
     this.#write(true, () => this.#waitForLog());
   }

@@ -213,6 +213,15 @@ describe("after a leader's SNAP", () => {
     server.storage.snapshot("sync");
   }
 
+  test("gzip spends no time on the snapshot, for which the leader waits", () => {
+    const server = StorageHarness.fresh({ compression: "gzip" });
+    receive(server, 100);
+    server.settle();
+    const file = server.disk.files("snap").get("snapshot.64.gz")!;
+    expect(file.includes(gunzipSync(file))).toBe(true);
+    expect(server.restarted().treeState).toEqual(server.treeState);
+  });
+
   test("the snapshot is the history, and the log continues after a gap", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 10);
@@ -354,6 +363,19 @@ describe("formats", () => {
     if (compression === "gzip") expect(gunzipSync(small).equals(plain)).toBe(true);
     const again = servers[0]!.restarted();
     expect([again.replayed, again.treeState]).toEqual([[], servers[1]!.treeState]);
+  });
+
+  test.for(["gzip", "snappy"] as const)("a slice compresses only a part of large nodes with %s", (compression) => {
+    const server = StorageHarness.fresh({ compression });
+    server.logDurably(1, 10, 100_000);
+    server.msPerLook = 3;
+    const before = server.treeState;
+    server.storage.snapshot("count");
+    for (let steps = 0; steps < 30; steps++) server.disk.step();
+    expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
+    server.settle();
+    const again = server.restarted();
+    expect([again.replayed, again.treeState]).toEqual([[], before]);
   });
 
   for (const [suffix, compress] of [
