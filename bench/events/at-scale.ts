@@ -1,4 +1,5 @@
 /** Millions of znodes and of watches, with default settings. */
+import { execa } from "execa";
 import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
@@ -41,6 +42,8 @@ async function withTree<T>(
   body: (ensemble: Ensemble) => Promise<T>,
 ): Promise<T> {
   const seed = await context.seed(nodes);
+  // The disk would otherwise write the seed, or free the gigabytes of the last ensemble, while the logs wait for it.
+  await execa("sync");
   const system = context.system.withLargeHeap ?? context.system;
   return withEnsemble({ ...context, system }, { ...options, seed: (dataDir) => seed.into(dataDir) }, body);
 }
