@@ -54,6 +54,8 @@ export class LoadSession {
   /** Total numbers of requests sent and answered. */
   #sent = 0;
   #answered = 0;
+  /** So many of the sent requests have been given to the socket. */
+  #flushed = 0;
   readonly #first: number;
   #limit = 0;
   /** Whether each answer triggers the next request. */
@@ -96,12 +98,12 @@ export class LoadSession {
   }
 
   /**
-   * Sends one request that is due at `dueMs`, even if earlier ones are unanswered; its latency counts from `dueMs`.
+   * Adds a request that is due at `dueMs` to the next `flush`, even if earlier ones are unanswered; its latency counts from `dueMs`.
    * Returns false if `outstanding` requests are in progress, which happens only if the server cannot keep up.
    */
   offer(dueMs: number): boolean {
     if (this.#sent - this.#answered >= this.#outstanding) return false;
-    this.#send(1, dueMs);
+    this.#sentAt[this.#sent++ % this.#outstanding] = dueMs;
     return true;
   }
 
@@ -208,19 +210,24 @@ export class LoadSession {
   }
 
   #send(count: number, nowMs: number): void {
-    if (count <= 0) return;
+    for (let i = 0; i < count; i++) this.offer(nowMs);
+    this.flush();
+  }
+
+  /** Writes the offered requests with one system call. */
+  flush(): void {
     const { bytes, offsets, length } = this.#ring;
-    for (let i = 0; i < count; i++) this.#sentAt[(this.#sent + i) % this.#outstanding] = nowMs;
-    const from = (this.#first + this.#sent) % length;
-    const to = from + count;
-    this.#sent += count;
+    const from = (this.#first + this.#flushed) % length;
+    let to = from + this.#sent - this.#flushed;
+    if (to === from) return;
+    this.#flushed = this.#sent;
     if (to <= length) {
       this.#socket.write(bytes.subarray(offsets[from], offsets[to]));
       return;
     }
     this.#socket.cork();
     this.#socket.write(bytes.subarray(offsets[from]));
-    this.#socket.write(bytes.subarray(0, offsets[to - length]));
+    for (to -= length; to > 0; to -= length) this.#socket.write(bytes.subarray(0, offsets[Math.min(to, length)]));
     this.#socket.uncork();
   }
 

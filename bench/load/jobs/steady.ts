@@ -144,6 +144,8 @@ class Pace {
       this.#next = (this.#next + 1) % this.#sessions.length;
       if (!session.offer(nowMs - plannedMs > TIMER_MS ? plannedMs : nowMs)) this.dropped++;
     }
+    // With a system call for each request, a generator that is late would fall further behind.
+    for (const session of this.#sessions) session.flush();
     this.#lastMs = nowMs;
   }
 }
