@@ -89,6 +89,8 @@ export class Storage {
   /** null until the server serves for the first time. */
   #scrubber: Scrubber | null = null;
   readonly #readers = new Set<LogReader>();
+  /** The `awaitedWrite` when a reader was last cancelled. */
+  #writeAtCancel: number | null = null;
   #recovery: Recovery | null = null;
   /** A recovery requested while another one is under way. Only the outcome of the last one is reported. */
   #recoverAgain: { readonly truncateTo: Zxid | null } | null = null;
@@ -314,7 +316,8 @@ export class Storage {
   /**
    * Reads the txn log from the newest entry <= `from` up to `to`. `maxBytes`: ends with `tooLarge` if the log files are
    * larger (snapshotSizeFactor); 0 = no limit. Waits for pending appends, because a quorum of other servers may have
-   * committed a txn that is not yet in this log.
+   * committed a txn that is not yet in this log. It fails at once if an earlier reader was cancelled during the write
+   * that is still under way: the disk may hang, and a learner can get the tree from memory instead.
    */
   readLog(from: Zxid, to: Zxid, visitor: LogVisitor, maxBytes = 0): LogReading {
     const reader = new LogReader({
@@ -327,9 +330,14 @@ export class Storage {
       closed: (closed) => this.#readers.delete(closed),
     });
     this.#readers.add(reader);
-    if (this.#over || this.#recovery !== null) reader.fail();
+    const mayHang = this.#writeAtCancel !== null && this.#writeAtCancel === this.awaitedWrite;
+    if (this.#over || this.#recovery !== null || mayHang) reader.fail();
     else this.#log.whenDurable(to < this.#log.lastAppended ? to : this.#log.lastAppended, () => reader.start());
-    return reader;
+    const cancel = (): void => {
+      if (this.#readers.has(reader)) this.#writeAtCancel = this.awaitedWrite;
+      reader.cancel();
+    };
+    return { resume: () => reader.resume(), cancel };
   }
 
   /**
