@@ -1,29 +1,49 @@
 /**
- * The only two actions that charts use besides `assign`. Neither has code; their params contain the message.
+ * The actions that charts use besides `assign`. None has code: the chart's runner turns each into an effect, which is the
+ * action's name and params in one object.
  *
  * ```ts
  * setup({ types: {} as { context: Context; events: Event; input: Input }, actions: chartActions<PeerEffect>() })
- * entry: { type: "effect", params: ({ context }) => ({ type: "broadcast.open", epoch: context.epoch }) }
- * on: { ACK: { actions: { type: "hot", params: { handler: "leader.ack" } } } }
+ * entry: "storage.recover"
+ * entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.epoch }) }
+ * on: { ACK: hot("leader.ack") }
  * ```
  */
-export type ChartActions<TEffect> = {
-  /** Requests one effect, or several in order. */
-  effect: (args: unknown, params: TEffect | readonly TEffect[]) => void;
-  /**
-   * The event is allowed in this state and handled by a core, without the interpreter (for the rules see
-   * hot-table.ts).
-   */
-  hot: (args: unknown, params: HotParams) => void;
+export type ChartActions<TEffect extends Named> = {
+  [Type in TEffect["type"] | "hot"]: (
+    args: unknown,
+    params: Type extends "hot" ? HotParams : ParamsOf<TEffect, Type>,
+  ) => void;
 };
+
+interface Named {
+  readonly type: string;
+}
+
+// biome-ignore format: one line per question
+type ParamsOf<TEffect extends Named, Type> = TEffect extends unknown
+  ? Type extends TEffect["type"] ? keyof TEffect extends "type" ? undefined : Omit<TEffect, "type"> : never : never;
+
+/** Declares one action for each effect. Only the compiler needs that, since xstate accepts actions without code. */
+export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
+  return {} as ChartActions<TEffect>;
+}
+
+/** The event is allowed in this state and handled by a core, without the interpreter (for the rules see hot-table.ts). */
+export function hot<const Name extends HandlerName>(handler: Name) {
+  return { actions: { type: "hot", params: { handler } } } as const;
+}
+
+/** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */
+export function isEffect(type: string): boolean {
+  return type !== "hot" && !type.startsWith("xstate.");
+}
 
 export interface HotParams {
   readonly handler: HandlerName;
 }
 
-/**
- * "leader.ack": the core and its function. A template type makes TypeScript infer each name in a chart as a literal.
- */
+/** "leader.ack": the core and its function. */
 type HandlerName = `${string}.${string}`;
 
 /**
@@ -44,9 +64,3 @@ type InTransition<Event, Transition> = Transition extends {
 type InStates<Config> = Config extends { readonly states: infer States }
   ? { [Name in keyof States]-?: HotIn<States[Name]> }[keyof States]
   : never;
-
-function inert(): void {}
-
-export function chartActions<TEffect>(): ChartActions<TEffect> {
-  return { effect: inert, hot: inert };
-}

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { assign, setup } from "xstate";
+import { chartActions, hot } from "../../spec/chart-actions.ts";
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../spec/vocabulary.ts";
 import { makeZxid } from "../../spec/vocabulary.ts";
@@ -11,7 +12,7 @@ type DoorEffect = { readonly type: "bell.ring"; readonly times: number };
 /** A door that closes by itself, and is stuck after it was opened twice. */
 const doorMachine = setup({
   types: { context: {} as { readonly opened: number }, events: {} as DoorEvent },
-  actions: { effect: (_, _effect: DoorEffect) => {}, hot: (_, _core: { readonly handler: string }) => {} },
+  actions: chartActions<DoorEffect>(),
   guards: { wornOut: ({ context }) => context.opened >= 2 },
   delays: { patience: 1000 },
 }).createMachine({
@@ -26,10 +27,10 @@ const doorMachine = setup({
           target: "open",
           actions: [
             assign({ opened: ({ context }) => context.opened + 1 }),
-            { type: "effect", params: ({ context }) => ({ type: "bell.ring" as const, times: context.opened }) },
+            { type: "bell.ring", params: ({ context }) => ({ times: context.opened }) },
           ],
         },
-        KNOCK: { actions: { type: "hot", params: { handler: "door.knock" } } },
+        KNOCK: hot("door.knock"),
       },
     },
     open: {

@@ -15,9 +15,11 @@ import type {
   SnapshotFrom,
   StateValue,
 } from "xstate";
+import { isEffect } from "../../spec/chart-actions.ts";
 import type { EffectOf } from "../../src/common/charts/chart-runner.ts";
 import {
   type ChartAction,
+  effectOf,
   initialStep,
   type Step,
   step,
@@ -166,11 +168,10 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return { next, outputs };
   }
 
-  #perform({ type, params }: ChartAction, armed: Map<string, ArmedTimer>, outputs: ChartOutput<TEffect>[]): void {
-    if (type === "effect") {
-      for (const effect of [params as unknown as TEffect | readonly TEffect[]].flat()) {
-        outputs.push({ type: "effect", effect: effect as TEffect });
-      }
+  #perform(action: ChartAction, armed: Map<string, ArmedTimer>, outputs: ChartOutput<TEffect>[]): void {
+    const { type, params } = action;
+    if (isEffect(type)) {
+      outputs.push({ type: "effect", effect: effectOf(action) });
     } else if (type === "xstate.raise") {
       const { event, id, delay } = params as unknown as { event: EventObject; id: string; delay: number | undefined };
       // A raised event without a delay was processed within the step.

@@ -6,7 +6,7 @@
 import type { SnapshotFrom } from "xstate";
 import { CONTENDER_INVARIANTS, type ContenderView } from "../../spec/invariants/contender.invariants.ts";
 import { type ContenderEffect, type ContenderEvent, contenderMachine } from "../../spec/recipes/contender.machine.ts";
-import { initialStep, type Step, step } from "../../src/common/charts/chart-step.ts";
+import { effectsIn, initialStep, type Step, step } from "../../src/common/charts/chart-step.ts";
 import type { Check } from "../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../checker/model.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
@@ -168,15 +168,15 @@ function performed(before: State, { snapshot, actions }: Step<Machine>): State {
     const { id, delay, sendId } = (params ?? {}) as { id: string; delay: number; sendId: string };
     if (type === "xstate.raise") timers[id] = delay;
     if (type === "xstate.cancel") delete timers[sendId];
-    for (const effect of type === "effect" ? ([params].flat() as unknown as ContenderEffect[]) : []) {
-      if (effect.type === "caller.grant") state.caller = "holds";
-      else if (effect.type === "caller.refuse") state.caller = state.caller === "waits" ? "refused" : state.caller;
-      else if (effect.type === "holder.stop") {
-        state.caller = "stopped";
-        state.timedOut ||= effect.reason === "lease";
-      } else state.work = effect.type === "work.stop" ? null : { type: effect.type, answer: null, ageTicks: 0 };
-      if (effect.type === "nodes.remove") Object.assign(state, { watched: false, robbed: false });
-    }
+  }
+  for (const effect of effectsIn<ContenderEffect>(actions)) {
+    if (effect.type === "caller.grant") state.caller = "holds";
+    else if (effect.type === "caller.refuse") state.caller = state.caller === "waits" ? "refused" : state.caller;
+    else if (effect.type === "holder.stop") {
+      state.caller = "stopped";
+      state.timedOut ||= effect.reason === "lease";
+    } else state.work = effect.type === "work.stop" ? null : { type: effect.type, answer: null, ageTicks: 0 };
+    if (effect.type === "nodes.remove") Object.assign(state, { watched: false, robbed: false });
   }
   state.hasty = state.timedOut && !before.timedOut && state.work?.type === "nodes.remove";
   return { ...state, timers: Object.fromEntries(Object.entries(timers).sort()) };

@@ -17,7 +17,7 @@ const on = (state: string, events: object): Machine =>
   changed(contenderMachine, { [state]: (node) => Object.assign(node.on ?? {}, events) });
 const lease = (ticks: (ageTicks: number) => number): Machine =>
   contenderMachine.provide({ delays: { lease: ({ context }) => Math.max(0, ticks(context.ageMs)) } });
-const stops = { type: "effect", params: { type: "holder.stop", reason: "lease" } };
+const stops = { type: "holder.stop", params: { reason: "lease" } };
 
 // biome-ignore format: one line per mutant
 const VARIANTS: readonly (readonly [name: string, story: string, killer: string, depth: number, Machine])[] = [

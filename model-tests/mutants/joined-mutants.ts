@@ -28,9 +28,9 @@ function telling(vote: (context: PeerContext) => Pick<PeerContext, "currentEpoch
       const [forget] = node.entry as unknown[];
       const params = ({ context }: { readonly context: PeerContext }) => {
         const { currentEpoch, lastZxid } = vote(context);
-        return { type: "election.start", zxid: lastZxid, currentEpoch };
+        return { zxid: lastZxid, currentEpoch };
       };
-      node.entry = [forget, { type: "effect", params }];
+      node.entry = [forget, { type: "election.start", params }];
     },
   });
   return { peer };

@@ -1,6 +1,7 @@
 /** The login between servers, each time without one of its rules. */
 
 import { not } from "xstate";
+import { hot } from "../../spec/chart-actions.ts";
 import { loginMachine } from "../../spec/ensemble/login.machine.ts";
 import type { LoginEnd } from "../../spec/invariants/login.invariants.ts";
 import { QUORUM_LOGIN } from "../../src/common/protocol/digest-md5.ts";
@@ -24,8 +25,7 @@ interface Variant extends Pick<Mutant, "name" | "story" | "killer" | "depth"> {
   readonly rules: Partial<LoginRules>;
 }
 
-const effect = (type: string) => ({ type: "effect", params: { type } });
-const opens = { target: "#login.open", actions: effect("connection.announce") };
+const opens = { target: "#login.open", actions: "connection.announce" };
 const guard = (name: string, value: boolean) => ({ machine: withGuards(loginMachine, { [name]: () => value }) });
 const replaced = (state: string, fields: object) => ({
   machine: changed(loginMachine, { [state]: (node) => Object.assign(node, fields) }),
@@ -83,14 +83,14 @@ const VARIANTS: readonly Variant[] = [
     story: "On the election port, everything after the introduction is sent at once.",
     killer: SENT,
     depth: 4,
-    rules: on("connecting", { WRITE: { actions: { type: "hot", params: { handler: "output.introduce" } } } }),
+    rules: on("connecting", { WRITE: hot("output.introduce") }),
   },
   {
     name: "votes are released with the response",
     story: "The connecting end has proved itself, but the other has not.",
     killer: SENT,
     depth: 5,
-    rules: replaced("connecting.awaitingProof", { entry: [effect("response.send"), effect("output.release")] }),
+    rules: replaced("connecting.awaitingProof", { entry: ["response.send", "output.release"] }),
   },
   {
     name: "serverRequireSasl is ignored",

@@ -145,7 +145,7 @@ export const ROLE_DELETIONS: readonly Deletion[] = [
   {
     name: "a synchronized learner keeps its role",
     story: "It was down during the reconfig that made it an observer, and follows for ever.",
-    before: /target: "\.serving",\s+actions: leave,/,
+    before: /target: "\.serving",\s+actions: "learner\.leave",/,
     after: 'target: ".serving",',
     faults: 1,
   },

@@ -16,10 +16,7 @@ const unwrittenByLeader = changed(peerMachine, {
   "leading.discovery.awaitingEpochAcks": (node) => {
     node.entry = [
       peerSetup.assign({ acceptedEpoch: ({ context }) => context.newEpoch }),
-      {
-        type: "effect",
-        params: ({ context }: Context) => ({ type: "learners.announceEpoch", epoch: context.newEpoch }),
-      },
+      { type: "learners.announceEpoch", params: ({ context }: Context) => ({ epoch: context.newEpoch }) },
     ];
   },
 });
@@ -31,13 +28,8 @@ const unwrittenByFollower = changed(peerMachine, {
     node.always = {
       target: "#peer.following.synchronization",
       actions: {
-        type: "effect",
-        params: ({ context }: Context) => ({
-          type: "packet.send",
-          packet: "ACKEPOCH",
-          epoch: context.currentEpoch,
-          zxid: context.lastZxid,
-        }),
+        type: "packet.send",
+        params: ({ context }: Context) => ({ packet: "ACKEPOCH", epoch: context.currentEpoch, zxid: context.lastZxid }),
       },
     };
   },

@@ -16,12 +16,8 @@ import type { ZabMutant } from "./zab-mutant.ts";
 const onNewLeader = (target: string) => ({ guard: "wantedEpoch", target });
 
 const newLeaderAck = {
-  type: "effect",
-  params: ({ context }: { context: { newEpoch: number } }) => ({
-    type: "packet.send",
-    packet: "ACK",
-    epoch: context.newEpoch,
-  }),
+  type: "packet.send",
+  params: ({ context }: { context: { newEpoch: number } }) => ({ packet: "ACK", epoch: context.newEpoch }),
 };
 
 function retarget(node: ChartNode, event: string, target: string): void {

@@ -6,27 +6,19 @@ interface Args {
   readonly context: { readonly epoch: number; readonly voters: readonly number[] };
   readonly event: { readonly from?: number };
 }
-const effect = (params: unknown) => ({ type: "effect", params });
 
-test("constant effects are listed in order, with the values that distinguish them", () => {
-  expect(effectNames(effect([{ type: "socket.drop" }, { type: "packet.send", packet: "ACK", epoch: 1 }]))).toEqual([
-    "socket.drop",
-    "packet.send ACK",
-  ]);
+test("an effect is shown by its name, with the constants that distinguish it", () => {
+  expect(effectNames("socket.drop")).toEqual(["socket.drop"]);
+  expect(effectNames({ type: "packet.send", params: { packet: "ACK", epoch: 1 } })).toEqual(["packet.send ACK"]);
 });
 
-test("computed effects are found without a context or an event", () => {
+test("constants among computed params are found without a context or an event", () => {
   const params = ({ context, event }: Args) => ({
-    type: "epoch.write",
+    packet: "ACK",
     epoch: context.epoch + 1,
     to: context.voters.filter((id) => id !== event.from),
   });
-  expect(effectNames(effect(params))).toEqual(["epoch.write"]);
-});
-
-test("effects in other branches of the code are found too", () => {
-  const params = ({ context }: Args) => (context.epoch > 1_000_000 ? { type: "log.truncate" } : [{ type: "log.keep" }]);
-  expect(effectNames(effect(params)).sort()).toEqual(["log.keep", "log.truncate"]);
+  expect(effectNames({ type: "packet.send", params })).toEqual(["packet.send ACK"]);
 });
 
 test("hot actions and assignments are not effects", () => {
@@ -53,5 +45,5 @@ test("assignments show the source of the new value if it is simple", () => {
     return { epoch, voters };
   };
   expect(assignments([{ ...assigned, assignment: returned }])).toEqual(["epoch ← …", "voters ← …"]);
-  expect(assignments([effect({ type: "log.keep" })])).toEqual([]);
+  expect(assignments(["log.keep"])).toEqual([]);
 });

@@ -1,12 +1,17 @@
-/** Determines the names of an action's effects, even if its params are a function of context and event. */
+/** Short texts for what the actions of a chart do. */
+
+import { isEffect } from "../../spec/chart-actions.ts";
 import { actionType } from "../../src/common/charts/hot-table.ts";
 
-/** The effects of an action as short texts: "broadcast.open", "packet.send LEADERINFO". Empty for `assign`. */
+/** The effect of an action as a short text: "broadcast.open", "packet.send LEADERINFO". Empty for other actions. */
 export function effectNames(action: unknown): string[] {
-  if (actionType(action) !== "effect") return [];
-  const { params } = action as { params: unknown };
-  if (typeof params !== "function") return namesIn(params);
-  return computedNames(params as Computed);
+  const type = actionType(action);
+  if (!isEffect(type)) return [];
+  const { params = {} } = action as { params?: object | Computed };
+  const values = typeof params === "function" ? params({ context: anything(), event: anything() }) : params;
+  // A constant, such as a packet's name, distinguishes several effects of the same type.
+  const constants = Object.values(values).filter((value) => typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value));
+  return [[type, ...constants].join(" ")];
 }
 
 /** What the actions assign to the context: "newEpoch ← event.epoch", "serving ← true", "joined ← …". */
@@ -41,38 +46,6 @@ function computedFields(assignment: Computed): string[] {
 }
 
 type Computed = (args: { context: unknown; event: unknown }) => unknown;
-
-/**
- * Calls the function with placeholders for context and event. Effects in branches that this does not reach are found in
- * the function's source text.
- */
-function computedNames(params: Computed): string[] {
-  const names = attempt(() => namesIn(params({ context: anything(), event: anything() }))) ?? [];
-  const written = [...String(params).matchAll(/\btype: *["'`]([a-z]\w*\.[a-z]\w*)["'`]/g)].map(
-    (match) => match[1] as string,
-  );
-  const others = written.filter((type) => !names.some((name) => name.split(" ")[0] === type));
-  return [...names, ...new Set(others)];
-}
-
-function namesIn(params: unknown): string[] {
-  return [params].flat().flatMap((effect) => {
-    if (typeof effect !== "object" || effect === null) return [];
-    const { type, ...rest } = effect as Record<string, unknown>;
-    if (typeof type !== "string") return [];
-    // A constant, such as a packet's name, distinguishes several effects of the same type.
-    const constants = Object.values(rest).filter((value) => typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value));
-    return [[type, ...constants].join(" ")];
-  });
-}
-
-function attempt<T>(f: () => T): T | undefined {
-  try {
-    return f();
-  } catch {
-    return undefined;
-  }
-}
 
 /** A placeholder for any value: every property exists, and it can be called, iterated and used as a number. */
 function anything(): unknown {

@@ -1,6 +1,6 @@
 /** A chart that explains the notation, drawn like the others. */
 import { assign, setup } from "xstate";
-import { chartActions } from "../../spec/chart-actions.ts";
+import { chartActions, hot } from "../../spec/chart-actions.ts";
 import type { Sources } from "./chart-model.ts";
 
 type Effect = {
@@ -31,18 +31,18 @@ export const legendMachine = setup({
   states: {
     beginning: {
       description: "What holds while the state is active. The black dot leads to where a chart begins.",
-      entry: { type: "effect", params: { type: "effect.onEntry" } },
-      exit: { type: "effect", params: { type: "effect.onExit" } },
+      entry: "effect.onEntry",
+      exit: "effect.onExit",
       on: {
         EVENT: [
           {
             guard: "askedFirst",
             target: "nested",
-            actions: { type: "effect", params: [{ type: "first.effect" }, { type: "next.effect" }] },
+            actions: ["first.effect", "next.effect"],
             description: "Why. Guards are asked in the order of their numbers.",
           },
           { guard: "askedSecond", target: "end" },
-          { actions: { type: "effect", params: { type: "effect.onTheWay" } } },
+          { actions: "effect.onTheWay" },
         ],
         UNWANTED: {},
       },
@@ -54,7 +54,7 @@ export const legendMachine = setup({
         serving: {
           description: "Hot events go to a core's handler while the state is active; the chart does not move.",
           on: {
-            REQUEST: { actions: { type: "hot", params: { handler: "core.handler" } } },
+            REQUEST: hot("core.handler"),
             OTHER: {
               target: "waiting",
               actions: assign({ memory: 1 }),

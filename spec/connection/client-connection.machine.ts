@@ -13,7 +13,7 @@
  *   ClientCnxn fails them at the first server that cannot be reached. A request that was sent never waits.
  */
 import { assign, setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 interface ClientConnectionInput {
   /** Requested session timeout in ms. */
@@ -91,7 +91,7 @@ export type ClientConnectionEffect =
   /** Notify the application of the new state. */
   | { readonly type: "state.announce" };
 
-const fail = (failure: RequestFailure) => ({ type: "requests.fail", failure }) as const;
+const fail = (failure: RequestFailure) => ({ type: "requests.fail", params: { failure } }) as const;
 
 /**
  * A serving connection was lost: requests in progress may have taken effect or not, which only the application can find
@@ -99,14 +99,14 @@ const fail = (failure: RequestFailure) => ({ type: "requests.fail", failure }) a
  */
 const connectionLost = {
   target: "#client-connection.disconnected",
-  actions: { type: "effect", params: [fail("CONNECTIONLOSS"), { type: "state.announce" }] },
+  actions: [fail("CONNECTIONLOSS"), "state.announce"],
 } as const;
 
 const attemptFailed = [
   {
     guard: "roundFailed",
     target: "#client-connection.disconnected",
-    actions: { type: "effect", params: fail("CONNECTIONLOSS") },
+    actions: fail("CONNECTIONLOSS"),
   },
   { target: "#client-connection.disconnected" },
 ] as const;
@@ -114,13 +114,12 @@ const attemptFailed = [
 /** Closing always ends in `closed`; requests without an answer by then remain unresolved. */
 const closedUnanswered = {
   target: "#client-connection.closed",
-  actions: { type: "effect", params: fail("CONNECTIONLOSS") },
+  actions: fail("CONNECTIONLOSS"),
 } as const;
 
 const startExpiry = {
-  type: "effect",
-  params: ({ context }: { context: ClientConnectionContext }) =>
-    ({ type: "expiry.start", afterMs: Math.floor((context.timeoutMs * 4) / 3) }) as const,
+  type: "expiry.start",
+  params: ({ context }: { context: ClientConnectionContext }) => ({ afterMs: Math.floor((context.timeoutMs * 4) / 3) }),
 } as const;
 
 const clientSetup = setup({
@@ -153,15 +152,12 @@ const life = clientSetup.createStateConfig({
       initial: "opening",
       after: { connectTimeout: attemptFailed },
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.hold" } } },
+        SEND: hot("client.hold"),
         SERVERS_CHANGED: {
           guard: "serverRemoved",
           target: "connecting",
           reenter: true,
-          actions: [
-            assign({ servers: ({ event }) => event.servers }),
-            { type: "effect", params: { type: "socket.drop" } },
-          ],
+          actions: [assign({ servers: ({ event }) => event.servers }), "socket.drop"],
         },
         SOCKET_CLOSED: attemptFailed,
         PROTOCOL_VIOLATED: attemptFailed,
@@ -172,17 +168,14 @@ const life = clientSetup.createStateConfig({
       states: {
         opening: {
           description: "The socket is being opened.",
-          entry: [
-            assign({ attempts: ({ context }) => context.attempts + 1 }),
-            { type: "effect", params: { type: "socket.open" } },
-          ],
+          entry: [assign({ attempts: ({ context }) => context.attempts + 1 }), "socket.open"],
           on: { SOCKET_CONNECTED: "handshaking" },
         },
         handshaking: {
           description: "ConnectRequest is sent. The server opens a new session or continues the existing one.",
-          entry: { type: "effect", params: { type: "handshake.send" } },
+          entry: "handshake.send",
           on: {
-            CONNECT_RESPONSE: { actions: { type: "hot", params: { handler: "client.handshake" } } },
+            CONNECT_RESPONSE: hot("client.handshake"),
             LOGIN_REQUIRED: "loggingIn",
             SESSION_ESTABLISHED: [
               {
@@ -200,9 +193,9 @@ const life = clientSetup.createStateConfig({
         },
         loggingIn: {
           description: "The session is open. Only SASL tokens are sent until the login is complete.",
-          entry: { type: "effect", params: { type: "login.begin" } },
+          entry: "login.begin",
           on: {
-            CONNECT_RESPONSE: { actions: { type: "hot", params: { handler: "client.login" } } },
+            CONNECT_RESPONSE: hot("client.login"),
             SESSION_ESTABLISHED: [
               {
                 guard: "isReadOnly",
@@ -222,22 +215,21 @@ const life = clientSetup.createStateConfig({
     connected: {
       description: "The session is served: requests are sent, replies and watch events arrive.",
       initial: "beating",
-      entry: [
-        assign({ attempts: 0 }),
-        { type: "effect", params: [{ type: "expiry.stop" }, { type: "state.announce" }, { type: "session.resume" }] },
-      ],
+      entry: [assign({ attempts: 0 }), "expiry.stop", "state.announce", "session.resume"],
       exit: startExpiry,
       after: { silence: connectionLost },
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.send" } } },
-        REPLY: { actions: { type: "hot", params: { handler: "client.reply" } } },
-        WATCH_EVENT: { actions: { type: "hot", params: { handler: "client.watchEvent" } } },
+        SEND: hot("client.send"),
+        REPLY: hot("client.reply"),
+        WATCH_EVENT: hot("client.watchEvent"),
         SERVERS_CHANGED: {
           guard: "serverRemoved",
           target: "connecting",
           actions: [
             assign({ servers: ({ event }) => event.servers }),
-            { type: "effect", params: [{ type: "socket.drop" }, fail("CONNECTIONLOSS"), { type: "state.announce" }] },
+            "socket.drop",
+            fail("CONNECTIONLOSS"),
+            "state.announce",
           ],
         },
         SOCKET_CLOSED: connectionLost,
@@ -252,7 +244,7 @@ const life = clientSetup.createStateConfig({
             oneThird: {
               target: "beating",
               reenter: true,
-              actions: { type: "effect", params: { type: "ping.send" } },
+              actions: "ping.send",
             },
           },
         },
@@ -262,29 +254,25 @@ const life = clientSetup.createStateConfig({
       description:
         "The server has no quorum and only answers reads. The client looks for another server that accepts writes.",
       initial: "searching",
-      entry: [
-        assign({ attempts: 0 }),
-        { type: "effect", params: [{ type: "expiry.stop" }, { type: "state.announce" }, { type: "session.resume" }] },
-      ],
+      entry: [assign({ attempts: 0 }), "expiry.stop", "state.announce", "session.resume"],
       exit: startExpiry,
       after: { silence: connectionLost },
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.send" } } },
-        REPLY: { actions: { type: "hot", params: { handler: "client.reply" } } },
-        WATCH_EVENT: { actions: { type: "hot", params: { handler: "client.watchEvent" } } },
+        SEND: hot("client.send"),
+        REPLY: hot("client.reply"),
+        WATCH_EVENT: hot("client.watchEvent"),
         WRITABLE_SERVER_FOUND: {
           target: "connecting",
-          actions: {
-            type: "effect",
-            params: [{ type: "socket.drop" }, fail("CONNECTIONLOSS"), { type: "state.announce" }],
-          },
+          actions: ["socket.drop", fail("CONNECTIONLOSS"), "state.announce"],
         },
         SERVERS_CHANGED: {
           guard: "serverRemoved",
           target: "connecting",
           actions: [
             assign({ servers: ({ event }) => event.servers }),
-            { type: "effect", params: [{ type: "socket.drop" }, fail("CONNECTIONLOSS"), { type: "state.announce" }] },
+            "socket.drop",
+            fail("CONNECTIONLOSS"),
+            "state.announce",
           ],
         },
         SOCKET_CLOSED: connectionLost,
@@ -299,7 +287,7 @@ const life = clientSetup.createStateConfig({
             oneThird: {
               target: "searching",
               reenter: true,
-              actions: { type: "effect", params: [{ type: "ping.send" }, { type: "writable.search" }] },
+              actions: ["ping.send", "writable.search"],
             },
           },
         },
@@ -308,13 +296,10 @@ const life = clientSetup.createStateConfig({
     disconnected: {
       description:
         "Not connected. A random delay before the next server prevents many clients from connecting at the same time.",
-      entry: [
-        { type: "effect", params: { type: "socket.drop" } },
-        { type: "effect", params: ({ context }) => ({ type: "backoff.start", attempts: context.attempts }) },
-      ],
-      exit: { type: "effect", params: { type: "backoff.stop" } },
+      entry: ["socket.drop", { type: "backoff.start", params: ({ context }) => ({ attempts: context.attempts }) }],
+      exit: "backoff.stop",
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.hold" } } },
+        SEND: hot("client.hold"),
         BACKOFF_PASSED: "connecting",
         EXPIRY_PASSED: "expired",
         CLOSE_REQUESTED: "closed",
@@ -322,12 +307,12 @@ const life = clientSetup.createStateConfig({
     },
     closing: {
       description: "closeSession is sent. Replies to earlier requests still arrive.",
-      entry: { type: "effect", params: [{ type: "expiry.stop" }, { type: "closeSession.send" }] },
+      entry: ["expiry.stop", "closeSession.send"],
       after: { oneThird: closedUnanswered },
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.refuseClosed" } } },
-        REPLY: { actions: { type: "hot", params: { handler: "client.reply" } } },
-        WATCH_EVENT: { actions: { type: "hot", params: { handler: "client.watchEvent" } } },
+        SEND: hot("client.refuseClosed"),
+        REPLY: hot("client.reply"),
+        WATCH_EVENT: hot("client.watchEvent"),
         SESSION_CLOSED: "closed",
         SOCKET_CLOSED: closedUnanswered,
         PROTOCOL_VIOLATED: closedUnanswered,
@@ -341,36 +326,27 @@ const life = clientSetup.createStateConfig({
     },
     closed: {
       description: "The application has closed the session.",
-      entry: {
-        type: "effect",
-        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("CLOSING"), { type: "state.announce" }],
-      },
+      entry: ["expiry.stop", "socket.drop", fail("CLOSING"), "state.announce"],
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.refuseClosed" } } },
+        SEND: hot("client.refuseClosed"),
         CLOSE_REQUESTED: {},
       },
     },
     expired: {
       description:
         "A server has refused the session, or none has answered for 4T/3. Its ephemeral nodes and watches are lost.",
-      entry: {
-        type: "effect",
-        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("SESSIONEXPIRED"), { type: "state.announce" }],
-      },
+      entry: ["expiry.stop", "socket.drop", fail("SESSIONEXPIRED"), "state.announce"],
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.refuseExpired" } } },
-        RENEWAL_REQUESTED: { target: "disconnected", actions: { type: "effect", params: { type: "session.forget" } } },
+        SEND: hot("client.refuseExpired"),
+        RENEWAL_REQUESTED: { target: "disconnected", actions: "session.forget" },
         CLOSE_REQUESTED: "closed",
       },
     },
     authFailed: {
       description: "A server has refused the credentials. Further requests would run without them.",
-      entry: {
-        type: "effect",
-        params: [{ type: "expiry.stop" }, { type: "socket.drop" }, fail("AUTHFAILED"), { type: "state.announce" }],
-      },
+      entry: ["expiry.stop", "socket.drop", fail("AUTHFAILED"), "state.announce"],
       on: {
-        SEND: { actions: { type: "hot", params: { handler: "client.refuseAuthFailed" } } },
+        SEND: hot("client.refuseAuthFailed"),
         CLOSE_REQUESTED: "closed",
       },
     },

@@ -6,7 +6,7 @@
  * a connection that only has output left to send is `draining`.
  */
 import { setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 export type ServerConnectionEvent =
   /** The first four bytes were a four-letter word, and its answer is in the buffer. */
@@ -59,10 +59,7 @@ export type ServerConnectionEffect =
   | { readonly type: "connection.close" }
   | { readonly type: "connection.destroy" };
 
-const destroy = { type: "effect", params: { type: "connection.destroy" } } as const;
-const dropped = { target: "#server-connection.closed", actions: destroy } as const;
-const pause = { type: "effect", params: { type: "connection.pause" } } as const;
-const resume = { type: "effect", params: { type: "connection.resume" } } as const;
+const dropped = { target: "#server-connection.closed", actions: "connection.destroy" } as const;
 
 const connectionSetup = setup({
   types: { events: {} as ServerConnectionEvent },
@@ -89,9 +86,9 @@ const life = connectionSetup.createStateConfig({
     },
     awaitingSession: {
       description: "The ensemble creates or confirms the session. Requests wait until then.",
-      entry: pause,
+      entry: "connection.pause",
       on: {
-        SESSION_CONFIRMED: { target: "established", actions: resume },
+        SESSION_CONFIRMED: { target: "established", actions: "connection.resume" },
         SESSION_REFUSED: "draining",
         // The client opened another connection for the same session.
         ENDED: "draining",
@@ -110,8 +107,8 @@ const life = connectionSetup.createStateConfig({
         reading: {
           description: "All requests are accepted.",
           on: {
-            REQUEST: { actions: { type: "hot", params: { handler: "connection.request" } } },
-            PAUSED: { target: "paused", actions: pause },
+            REQUEST: hot("connection.request"),
+            PAUSED: { target: "paused", actions: "connection.pause" },
             LAST_REQUEST: "#server-connection.finishing",
             IDENTITY_REQUIRED: "identifying",
           },
@@ -119,7 +116,7 @@ const life = connectionSetup.createStateConfig({
         identifying: {
           description: "Only credentials are accepted, until the client has proved one of the required identities.",
           on: {
-            REQUEST: { actions: { type: "hot", params: { handler: "connection.credentials" } } },
+            REQUEST: hot("connection.credentials"),
             IDENTIFIED: "reading",
           },
         },
@@ -127,7 +124,7 @@ const life = connectionSetup.createStateConfig({
           description:
             "The client reads too slowly or sends too much. Nothing more is read until it has received its replies.",
           on: {
-            RESUMED: { target: "reading", actions: resume },
+            RESUMED: { target: "reading", actions: "connection.resume" },
           },
         },
       },
@@ -142,7 +139,7 @@ const life = connectionSetup.createStateConfig({
     draining: {
       description: "The last bytes are being sent.",
       on: {
-        FLUSHED: { target: "closed", actions: { type: "effect", params: { type: "connection.close" } } },
+        FLUSHED: { target: "closed", actions: "connection.close" },
         // Two reasons to end can occur in one turn: the close of a session, and another connection of its client.
         ENDED: {},
         OVERFLOWED: dropped,

@@ -7,6 +7,7 @@
  * better vote can arrive, so the server decides without the finalize wait (deviations.md, "finalize wait").
  */
 import { assign, setup } from "xstate";
+import { chartActions } from "../chart-actions.ts";
 import { isVoter } from "../quorum.ts";
 import { type Epoch, NO_ZXID, type PeerState, type ServerId, type Vote, type Zxid } from "../vocabulary.ts";
 import {
@@ -78,9 +79,8 @@ function unheardWitnesses(context: ElectionContext, { state, quorum, vote }: Not
 /** Tells the sender of a notification our vote, and whether our election is finished. */
 const answer = (settled: boolean) =>
   ({
-    type: "effect",
-    params: ({ context, event }: { context: ElectionContext; event: Notification }): ElectionEffect => ({
-      type: "notification.answer",
+    type: "notification.answer",
+    params: ({ context, event }: { context: ElectionContext; event: Notification }) => ({
       to: event.from,
       vote: context.proposal,
       settled,
@@ -93,9 +93,7 @@ export const electionMachine = setup({
     events: {} as ElectionEvent,
     input: {} as ElectionInput,
   },
-  actions: {
-    effect: (_, _effect: ElectionEffect) => {},
-  },
+  actions: chartActions<ElectionEffect>(),
   guards: {
     /** A vote of an older round: its sender is sent our vote and moves to our round. */
     fromOlderRound: ({ context, event }) =>
@@ -199,8 +197,8 @@ export const electionMachine = setup({
             intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
           };
         }),
-        { type: "effect", params: { type: "channels.connect" } },
-        { type: "effect", params: ({ context }) => ({ type: "notification.broadcast", vote: context.proposal }) },
+        "channels.connect",
+        { type: "notification.broadcast", params: ({ context }) => ({ vote: context.proposal }) },
       ],
       on: {
         APPOINTED: {
@@ -230,12 +228,8 @@ export const electionMachine = setup({
             actions: [
               assign({ outOfElection: ({ context, event }) => afterWord(context, event).outOfElection }),
               {
-                type: "effect",
-                params: ({ context, event }) => ({
-                  type: "notification.broadcast",
-                  to: unheardWitnesses(context, event),
-                  vote: context.proposal,
-                }),
+                type: "notification.broadcast",
+                params: ({ context, event }) => ({ to: unheardWitnesses(context, event), vote: context.proposal }),
               },
             ],
           },
@@ -277,7 +271,7 @@ export const electionMachine = setup({
                 const { round, proposal, ballots } = afterVote(context, event);
                 return { round, proposal, ballots };
               }),
-              { type: "effect", params: ({ context }) => ({ type: "notification.broadcast", vote: context.proposal }) },
+              { type: "notification.broadcast", params: ({ context }) => ({ vote: context.proposal }) },
             ],
           },
           {
@@ -317,11 +311,8 @@ export const electionMachine = setup({
               reenter: true,
               actions: [
                 assign({ intervalMs: ({ context }) => Math.min(context.intervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS) }),
-                { type: "effect", params: { type: "channels.connect" } },
-                {
-                  type: "effect",
-                  params: ({ context }) => ({ type: "notification.broadcast", vote: context.proposal }),
-                },
+                "channels.connect",
+                { type: "notification.broadcast", params: ({ context }) => ({ vote: context.proposal }) },
               ],
             },
           },
@@ -347,7 +338,7 @@ export const electionMachine = setup({
     settled: {
       description: "The election is decided. Servers that are still looking are told the leader.",
       initial: "awaitingEpoch",
-      entry: { type: "effect", params: ({ context }) => ({ type: "election.decided", vote: context.proposal }) },
+      entry: { type: "election.decided", params: ({ context }) => ({ vote: context.proposal }) },
       on: {
         LOOK: "looking",
         NOTIFICATION: [
@@ -379,7 +370,7 @@ export const electionMachine = setup({
                     wasSurprised: surprises(context, event),
                   })),
                   answer(true),
-                  { type: "effect", params: { type: "election.outvoted" } },
+                  "election.outvoted",
                 ],
               },
               {

@@ -86,17 +86,11 @@ const transferSetup = setup({
   },
 });
 
-const effect = (type: TransferEffect["type"]) => ({ type: "effect", params: { type } }) as const;
-
 /** The transfer fails before this server has stepped down. */
 const refuse = (reason: (context: TransferContext) => string) =>
   ({
     target: "#idle",
-    actions: [
-      transferSetup.assign({ refusal: ({ context }) => reason(context) }),
-      effect("refusal.report"),
-      effect("requests.resume"),
-    ],
+    actions: [transferSetup.assign({ refusal: ({ context }) => reason(context) }), "refusal.report", "requests.resume"],
   }) as const;
 
 const successorLost = refuse(({ successor }) => `server ${successor} has lost its connection to the leader`);
@@ -115,7 +109,7 @@ const transfer = transferSetup.createStateConfig({
       description: "No transfer is under way.",
       on: {
         TRANSFER_ORDERED: [
-          { guard: "objected", actions: [takeOrder, effect("refusal.report")] },
+          { guard: "objected", actions: [takeOrder, "refusal.report"] },
           { target: "paused", actions: takeOrder },
         ],
       },
@@ -123,7 +117,7 @@ const transfer = transferSetup.createStateConfig({
     paused: {
       id: "paused",
       description: "This server still leads, but new requests wait. If the transfer fails, the epoch continues.",
-      entry: effect("requests.pause"),
+      entry: "requests.pause",
       initial: "replicating",
       on: { LEADERSHIP_LOST: refuse(() => "this server has lost the leadership meanwhile") },
       states: {
@@ -147,7 +141,7 @@ const transfer = transferSetup.createStateConfig({
             },
             awaitingAck: {
               description: "One more txn, which changes nothing, was sent to the successor alone.",
-              entry: effect("lastTxn.send"),
+              entry: "lastTxn.send",
               on: {
                 SUCCESSOR_ACKED: [
                   {
@@ -164,7 +158,7 @@ const transfer = transferSetup.createStateConfig({
         },
         awaitingVote: {
           description: "Only the successor has lost its leader. Its vote shows that it is ready for the election.",
-          entry: effect("successor.disconnect"),
+          entry: "successor.disconnect",
           after: {
             answerLimit: refuse(
               ({ successor, answerLimitMs }) =>
@@ -186,13 +180,13 @@ const transfer = transferSetup.createStateConfig({
     steppedDown: {
       id: "steppedDown",
       description: "This server leads no longer. The requests that waited will be submitted to the next leader.",
-      entry: effect("leader.stepDown"),
+      entry: "leader.stepDown",
       initial: "settling",
       states: {
         settling: {
           description:
             "The successor's vote is kept until this server can count it. An Apache server would repeat it too late.",
-          exit: effect("vote.deliver"),
+          exit: "vote.deliver",
           on: { ELECTION_BEGUN: "electing" },
         },
         electing: {
@@ -235,7 +229,7 @@ const shutdown = transferSetup.createStateConfig({
         disconnecting: {
           description:
             "Each client is disconnected as soon as its requests are answered. It cannot return to this server.",
-          entry: effect("clientPorts.close"),
+          entry: "clientPorts.close",
           on: { CLIENTS_DISCONNECTED: "#stopped" },
         },
       },
@@ -253,7 +247,7 @@ export const leadershipTransferMachine = transferSetup.createMachine({
       id: "stopped",
       type: "final",
       description: "The process ends. All acknowledged data is already durable.",
-      entry: effect("server.stop"),
+      entry: "server.stop",
     },
   },
 });

@@ -5,7 +5,7 @@
  * The peer chart decides when there is a quorum: this chart reports facts to it (`*.tell`) and receives its decisions.
  */
 import { assign, setup } from "xstate";
-import type { HotIn, HotParams } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { counterOf, epochOf, makeZxid } from "../vocabulary.ts";
@@ -64,10 +64,7 @@ const handlerSetup = setup({
     events: {} as LearnerHandlerEvent,
     input: {} as LearnerHandlerInput,
   },
-  actions: {
-    effect: (_, _effect: LearnerHandlerEffect) => {},
-    hot: (_, _core: HotParams) => {},
-  },
+  actions: chartActions<LearnerHandlerEffect>(),
   guards: {
     epochKnown: ({ context }) => context.epochAnnounced !== null,
     synchronizing: ({ context }) => context.synchronizing,
@@ -103,14 +100,14 @@ const life = handlerSetup.createStateConfig({
           target: "awaitingEpoch",
           actions: [
             assign({ sid: ({ event }) => event.sid, kind: "participant" }),
-            { type: "effect", params: ({ event }) => ({ type: "joined.tell", acceptedEpoch: event.acceptedEpoch }) },
+            { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
           ],
         },
         OBSERVERINFO: {
           target: "awaitingEpoch",
           actions: [
             assign({ sid: ({ event }) => event.sid, kind: "observer" }),
-            { type: "effect", params: ({ event }) => ({ type: "joined.tell", acceptedEpoch: event.acceptedEpoch }) },
+            { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
           ],
         },
       },
@@ -126,12 +123,8 @@ const life = handlerSetup.createStateConfig({
       entry: [
         handlerSetup.assign({ epoch: ({ context }) => context.epochAnnounced }),
         {
-          type: "effect",
-          params: ({ context }) => ({
-            type: "packet.send",
-            packet: "LEADERINFO",
-            epoch: context.epoch ?? (0 as Epoch),
-          }),
+          type: "packet.send",
+          params: ({ context }) => ({ packet: "LEADERINFO", epoch: context.epoch ?? (0 as Epoch) }),
         },
       ],
       after: { initLimit: "closed" },
@@ -141,12 +134,8 @@ const life = handlerSetup.createStateConfig({
           actions: [
             assign({ learnerZxid: ({ event }) => event.lastZxid }),
             {
-              type: "effect",
-              params: ({ event }) => ({
-                type: "epochAcked.tell",
-                currentEpoch: event.currentEpoch,
-                lastZxid: event.lastZxid,
-              }),
+              type: "epochAcked.tell",
+              params: ({ event }) => ({ currentEpoch: event.currentEpoch, lastZxid: event.lastZxid }),
             },
           ],
         },
@@ -161,17 +150,13 @@ const life = handlerSetup.createStateConfig({
     sendingHistory: {
       description: "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
       meta: inZab("steps ℓ.2.1 and ℓ.3.3", "LearnerHandler.syncFollower"),
-      entry: { type: "effect", params: ({ context }) => ({ type: "history.send", learnerZxid: context.learnerZxid }) },
+      entry: { type: "history.send", params: ({ context }) => ({ learnerZxid: context.learnerZxid }) },
       on: {
         HISTORY_SENT: {
           target: "awaitingNewLeaderAck",
           actions: {
-            type: "effect",
-            params: ({ context }) => ({
-              type: "packet.send",
-              packet: "NEWLEADER",
-              epoch: context.epoch ?? (0 as Epoch),
-            }),
+            type: "packet.send",
+            params: ({ context }) => ({ packet: "NEWLEADER", epoch: context.epoch ?? (0 as Epoch) }),
           },
         },
         ...ping,
@@ -185,7 +170,7 @@ const life = handlerSetup.createStateConfig({
           {
             guard: "acksNewLeader",
             target: "awaitingStart",
-            actions: { type: "effect", params: { type: "newLeaderAcked.tell" } },
+            actions: "newLeaderAcked.tell",
           },
           // In Apache ZooKeeper 3.8, the ack of a proposal may arrive first (ZOOKEEPER-4685); it does not prove
           // anything yet.
@@ -201,7 +186,7 @@ const life = handlerSetup.createStateConfig({
       always: {
         guard: "serving",
         target: "streaming",
-        actions: { type: "effect", params: { type: "packet.send", packet: "UPTODATE" } },
+        actions: { type: "packet.send", params: { packet: "UPTODATE" } },
       },
       on: {
         // Acks of proposals that were logged right after NEWLEADER.
@@ -212,26 +197,20 @@ const life = handlerSetup.createStateConfig({
     streaming: {
       description: "Broadcast: the leader sends proposals and commits; the learner sends acks, requests and pings.",
       meta: inZab("phase 3", "LearnerHandler.run"),
-      entry: { type: "effect", params: { type: "caughtUp.tell" } },
+      entry: "caughtUp.tell",
       on: {
-        ACK: { actions: { type: "hot", params: { handler: "learnerHandler.ack" } } },
-        REQUEST: { actions: { type: "hot", params: { handler: "learnerHandler.request" } } },
-        PING: { actions: { type: "hot", params: { handler: "learnerHandler.ping" } } },
-        REVALIDATE: { actions: { type: "hot", params: { handler: "learnerHandler.revalidate" } } },
+        ACK: hot("learnerHandler.ack"),
+        REQUEST: hot("learnerHandler.request"),
+        PING: hot("learnerHandler.ping"),
+        REVALIDATE: hot("learnerHandler.revalidate"),
       },
     },
     closed: {
       type: "final",
       description: "The connection is closed and its acks no longer count. A returning learner starts again.",
       entry: [
-        {
-          type: "effect",
-          params: ({ event }) => ({ type: "link.close", reason: "reason" in event ? event.reason : event.type }),
-        },
-        {
-          type: "effect",
-          params: ({ event }) => ({ type: "left.tell", reason: "reason" in event ? event.reason : event.type }),
-        },
+        { type: "link.close", params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }) },
+        { type: "left.tell", params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }) },
       ],
     },
   },

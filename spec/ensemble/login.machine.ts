@@ -5,7 +5,7 @@
  * Events say what a packet has proved, and contain no tokens or passwords, because they are written to traces.
  */
 import { and, setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 const LOGIN_LIMIT_MS = 5000;
 
@@ -57,11 +57,10 @@ const loginSetup = setup({
   delays: { loginLimit: LOGIN_LIMIT_MS },
 });
 
-const announce = { type: "effect", params: { type: "connection.announce" } } as const;
 const refuse = (reason: string) =>
-  ({ target: "#login.closed", actions: { type: "effect", params: { type: "connection.refuse", reason } } }) as const;
+  ({ target: "#login.closed", actions: { type: "connection.refuse", params: { reason } } }) as const;
 const abandon = (reason: string) =>
-  ({ target: "#login.closed", actions: { type: "effect", params: { type: "connection.abandon", reason } } }) as const;
+  ({ target: "#login.closed", actions: { type: "connection.abandon", params: { reason } } }) as const;
 const unproved = abandon("did not prove that it knows the password");
 
 const life = loginSetup.createStateConfig({
@@ -74,7 +73,7 @@ const life = loginSetup.createStateConfig({
         CONNECTED: [
           { guard: and(["learnerRequireSasl", "electionPort"]), target: "connecting" },
           { guard: "learnerRequireSasl", target: "connecting.awaitingChallenge" },
-          { target: "open", actions: announce },
+          { target: "open", actions: "connection.announce" },
         ],
       },
     },
@@ -83,7 +82,7 @@ const life = loginSetup.createStateConfig({
       initial: "awaitingIntroduction",
       after: { loginLimit: "anonymous" },
       on: {
-        RECEIVED: { actions: { type: "hot", params: { handler: "login.readToken" } } },
+        RECEIVED: hot("login.readToken"),
         OTHER_BYTES: "anonymous",
         ENDED: "anonymous",
         CLOSED: "closed",
@@ -92,7 +91,7 @@ const life = loginSetup.createStateConfig({
         awaitingIntroduction: {
           description: "The other server's id and addresses come first. They are kept until the login is over.",
           on: {
-            RECEIVED: { actions: { type: "hot", params: { handler: "login.readIntroduction" } } },
+            RECEIVED: hot("login.readIntroduction"),
             INTRODUCTION: "awaitingRequest",
             BAD_INTRODUCTION: refuse("it did not identify itself"),
           },
@@ -103,17 +102,17 @@ const life = loginSetup.createStateConfig({
         },
         awaitingResponse: {
           description: "The other server has one attempt to answer a new challenge with a user's password.",
-          entry: { type: "effect", params: { type: "challenge.send" } },
+          entry: "challenge.send",
           on: {
             RIGHT_RESPONSE: {
               target: "#login.open",
-              actions: [{ type: "effect", params: { type: "success.send" } }, announce],
+              actions: ["success.send", "connection.announce"],
             },
             WRONG_RESPONSE: {
               target: "#login.closed",
               actions: [
-                { type: "effect", params: { type: "refusal.send" } },
-                { type: "effect", params: ({ event }) => ({ type: "connection.refuse", reason: event.reason }) },
+                "refusal.send",
+                { type: "connection.refuse", params: ({ event }) => ({ reason: event.reason }) },
               ],
             },
           },
@@ -124,7 +123,7 @@ const life = loginSetup.createStateConfig({
       description: "The other server does not log in. This is allowed while an ensemble is being changed to logins.",
       always: [
         { guard: "serverRequireSasl", ...refuse("it did not log in (quorum.auth.serverRequireSasl)") },
-        { target: "open", actions: announce },
+        { target: "open", actions: "connection.announce" },
       ],
     },
     connecting: {
@@ -135,9 +134,9 @@ const life = loginSetup.createStateConfig({
         loginLimit: { guard: "electionPort", ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`) },
       },
       on: {
-        RECEIVED: { actions: { type: "hot", params: { handler: "login.readAnswer" } } },
-        WRITE: { actions: { type: "hot", params: { handler: "output.keep" } } },
-        FINISH: { actions: { type: "hot", params: { handler: "output.keepEnd" } } },
+        RECEIVED: hot("login.readAnswer"),
+        WRITE: hot("output.keep"),
+        FINISH: hot("output.keepEnd"),
         CHALLENGE: unproved,
         SUCCESS: unproved,
         REFUSAL: abandon("refused this one's login"),
@@ -148,30 +147,30 @@ const life = loginSetup.createStateConfig({
         introducing: {
           description:
             "This server's first write, its id and addresses, is sent at once. Later writes wait for the proof.",
-          entry: [{ type: "effect", params: { type: "output.hold" } }, announce],
+          entry: ["output.hold", "connection.announce"],
           on: {
-            WRITE: { actions: { type: "hot", params: { handler: "output.introduce" } } },
+            WRITE: hot("output.introduce"),
             INTRODUCTION_SENT: "awaitingChallenge",
           },
         },
         awaitingChallenge: {
           description: "This server has asked for a challenge.",
-          entry: { type: "effect", params: { type: "request.send" } },
+          entry: "request.send",
           on: {
             CHALLENGE: [{ guard: "wellFormed", target: "awaitingProof" }, abandon("sent no DIGEST-MD5 challenge")],
           },
         },
         awaitingProof: {
           description: "The response contains a challenge in return. Success counts only with the answer to it.",
-          entry: { type: "effect", params: { type: "response.send" } },
+          entry: "response.send",
           on: {
             SUCCESS: [
               {
                 guard: and(["proved", "electionPort"]),
                 target: "#login.open",
-                actions: { type: "effect", params: { type: "output.release" } },
+                actions: "output.release",
               },
-              { guard: "proved", target: "#login.open", actions: announce },
+              { guard: "proved", target: "#login.open", actions: "connection.announce" },
             ],
           },
         },
@@ -180,7 +179,7 @@ const life = loginSetup.createStateConfig({
     open: {
       description: "The connection belongs to the election or to Zab. Its bytes no longer pass through this chart.",
       type: "final",
-      entry: { type: "effect", params: { type: "input.release" } },
+      entry: "input.release",
     },
     closed: {
       description: "Everything that was received or held back is discarded.",

@@ -6,7 +6,7 @@
  * The peer chart connects and synchronizes; its progress arrives here as the MASTER_ events and OBSERVING.
  */
 import { assign, setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
 
 /**
@@ -83,17 +83,16 @@ const observedSetup = setup({
 
 const noteLook = observedSetup.assign({ look: ({ event }) => ("look" in event ? event.look : null) });
 const noteFollower = observedSetup.assign({ follower: ({ event }) => ("follower" in event ? event.follower : null) });
-const look = { type: "effect", params: { type: "election.look" } } as const;
-const avoid = (answer: string) => ({ type: "effect", params: { type: "follower.avoid", answer } }) as const;
+const avoid = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
 const silence = avoid(`nothing for ${ANSWER_WITHIN_MS} ms`);
 
 const lookOrDelay = [
   { guard: "delayed", target: "delaying", actions: noteLook },
-  { actions: [noteLook, look] },
+  { actions: [noteLook, "election.look"] },
 ] as const;
 const delaying = {
   description: "The election waits for a random time, so that many observers do not burden the voters all at once.",
-  after: { lookDelay: { target: "ready", actions: look } },
+  after: { lookDelay: { target: "ready", actions: "election.look" } },
 } as const;
 
 const life = observedSetup.createStateConfig({
@@ -130,7 +129,7 @@ const life = observedSetup.createStateConfig({
           after: {
             answerLimit: {
               target: "ready",
-              actions: [silence, { type: "effect", params: { type: "master.leave", because: "does not answer" } }],
+              actions: [silence, { type: "master.leave", params: { because: "does not answer" } }],
             },
           },
           on: { MASTER_ACCEPTED: "#observed-server.atFollower", MASTER_LOST: "ready" },
@@ -139,7 +138,7 @@ const life = observedSetup.createStateConfig({
     },
     atFollower: {
       description: "The observer learns from a follower.",
-      entry: [assign({ hasObserved: true }), { type: "effect", params: { type: "follower.trust" } }],
+      entry: [assign({ hasObserved: true }), "follower.trust"],
       on: { MASTER_LOST: "detached" },
     },
     atLeader: {
@@ -158,8 +157,8 @@ const life = observedSetup.createStateConfig({
         asking: {
           description: "A second connection asks a follower whether it accepts observers.",
           initial: "connecting",
-          entry: { type: "effect", params: { type: "inquiry.open" } },
-          exit: { type: "effect", params: { type: "inquiry.close" } },
+          entry: "inquiry.open",
+          exit: "inquiry.close",
           states: {
             connecting: {
               description: "A refused connection is normal while the follower is down.",
@@ -171,7 +170,7 @@ const life = observedSetup.createStateConfig({
             },
             introduced: {
               description: "Only LEADERINFO shows that a follower, and not another program, uses the port.",
-              entry: { type: "effect", params: { type: "inquiry.introduce" } },
+              entry: "inquiry.introduce",
               after: { answerLimit: { target: "#observed-server.atLeader.resting", actions: silence } },
               on: {
                 INQUIRY_ACCEPTED: "#observed-server.atLeader.draining",
@@ -187,10 +186,10 @@ const life = observedSetup.createStateConfig({
         draining: {
           description:
             "New writes wait. The leader continues, so a write that it has not answered cannot be sent again.",
-          entry: { type: "effect", params: { type: "clients.pause" } },
+          entry: "clients.pause",
           after: { syncLimit: "#observed-server.changing" },
           on: {
-            TURN_ENDED: { actions: { type: "hot", params: { handler: "clients.check" } } },
+            TURN_ENDED: hot("clients.check"),
             CLIENTS_ANSWERED: "#observed-server.changing",
           },
         },
@@ -198,8 +197,11 @@ const life = observedSetup.createStateConfig({
     },
     changing: {
       description: "The observer leaves the leader for the follower that has answered, without any delay.",
-      entry: { type: "effect", params: { type: "master.leave", because: "accepts observers again" } },
-      on: { LEADERLESS: { actions: [noteLook, look] }, CHOSEN: { target: "seeking", actions: noteFollower } },
+      entry: { type: "master.leave", params: { because: "accepts observers again" } },
+      on: {
+        LEADERLESS: { actions: [noteLook, "election.look"] },
+        CHOSEN: { target: "seeking", actions: noteFollower },
+      },
     },
   },
 });

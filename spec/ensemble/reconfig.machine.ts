@@ -6,7 +6,7 @@
  * The peer chart opens and ends the roles; its progress arrives here as LOADED, ESTABLISHED and ROLE_ENDED.
  */
 import { assign, setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 import { isVoter, type QuorumConfig } from "../quorum.ts";
 import type { LearnerKind, ServerId } from "../vocabulary.ts";
 
@@ -53,17 +53,15 @@ const reconfigSetup = setup({
   delays: { stepDownDelay: STEP_DOWN_MS, nextTurn: 0 },
 });
 
-const updateQuorum = { type: "effect", params: { type: "quorum.update" } } as const;
-const leave = { type: "effect", params: { type: "learner.leave" } } as const;
-const dropWrite = { actions: { type: "hot", params: { handler: "write.drop" } } } as const;
+const dropWrite = hot("write.drop");
 
 const awaitRole = [{ guard: "reconfigLogged", target: ".joint.logged" }, { target: ".stable.unestablished" }] as const;
 
 const life = reconfigSetup.createStateConfig({
   initial: "stable",
   on: {
-    WRITE: { actions: { type: "hot", params: { handler: "write.admit" } } },
-    RECONFIG: { actions: { type: "hot", params: { handler: "reconfig.check" } } },
+    WRITE: hot("write.admit"),
+    RECONFIG: hot("reconfig.check"),
     LOADED: awaitRole,
     ROLE_ENDED: awaitRole,
   },
@@ -77,7 +75,7 @@ const life = reconfigSetup.createStateConfig({
           {
             guard: "hasOtherRole",
             target: ".serving",
-            actions: leave,
+            actions: "learner.leave",
             description: "It must not serve in the old role: whoever sees it serve may rely on its vote.",
           },
           { target: ".serving" },
@@ -97,7 +95,7 @@ const life = reconfigSetup.createStateConfig({
         },
         changingRole: {
           description: "The learner finishes the packets that it has received, then connects again in its new role.",
-          after: { nextTurn: { target: "unestablished", actions: leave } },
+          after: { nextTurn: { target: "unestablished", actions: "learner.leave" } },
           on: { APPLIED: {} },
         },
       },
@@ -105,9 +103,9 @@ const life = reconfigSetup.createStateConfig({
     joint: {
       description: "Commits and elections need a quorum of both configurations. Another reconfig is refused.",
       initial: "proposed",
-      entry: [assign({ next: ({ event }) => ("next" in event ? event.next : null) }), updateQuorum],
-      exit: [assign({ next: null }), updateQuorum],
-      on: { RECONFIG: { actions: { type: "hot", params: { handler: "reconfig.refuse" } } } },
+      entry: [assign({ next: ({ event }) => ("next" in event ? event.next : null) }), "quorum.update"],
+      exit: [assign({ next: null }), "quorum.update"],
+      on: { RECONFIG: hot("reconfig.refuse") },
       states: {
         proposed: {
           description: "This leader has proposed a reconfig, and keeps its vote.",
@@ -126,7 +124,7 @@ const life = reconfigSetup.createStateConfig({
     },
     removed: {
       description: "This leader has no vote. It proposes nothing, and steps down; its clients stay connected.",
-      after: { stepDownDelay: { actions: { type: "effect", params: { type: "leader.stepDown" } } } },
+      after: { stepDownDelay: { actions: "leader.stepDown" } },
       on: { WRITE: dropWrite },
     },
   },

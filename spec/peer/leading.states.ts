@@ -4,6 +4,7 @@
  */
 
 import { assign } from "xstate";
+import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
 import { including, peerSetup, treeDiffers } from "./setup.ts";
@@ -14,11 +15,8 @@ export const leading = peerSetup.createStateConfig({
   description: "This server won the election and establishes a new epoch.",
   meta: inZab("the leader's steps", "Leader.lead"),
   initial: "discovery",
-  entry: [
-    peerSetup.assign({ newEpoch: ({ context }) => (context.acceptedEpoch + 1) as Epoch }),
-    { type: "effect", params: { type: "learners.listen" } },
-  ],
-  exit: { type: "effect", params: { type: "learners.close" } },
+  entry: [peerSetup.assign({ newEpoch: ({ context }) => (context.acceptedEpoch + 1) as Epoch }), "learners.listen"],
+  exit: "learners.close",
   on: {
     QUORUM_LOST: toSettling,
     LISTEN_FAILED: toSettling,
@@ -60,8 +58,8 @@ export const leading = peerSetup.createStateConfig({
             "Waiting until a quorum, with this server, has stored the epoch and sent its last zxids. None may have a more recent history.",
           meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
           entry: [
-            { type: "effect", params: ({ context }) => ({ type: "acceptedEpoch.write", epoch: context.newEpoch }) },
-            { type: "effect", params: ({ context }) => ({ type: "learners.announceEpoch", epoch: context.newEpoch }) },
+            { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
+            { type: "learners.announceEpoch", params: ({ context }) => ({ epoch: context.newEpoch }) },
           ],
           always: { guard: "quorumAcceptedEpoch", target: "#peer.leading.synchronization" },
           on: {
@@ -92,8 +90,8 @@ export const leading = peerSetup.createStateConfig({
         "Zab phase 2: waiting until a quorum, with this server, has stored the epoch and its initial history, which is the leader's.",
       meta: inZab("steps ℓ.2.1 and ℓ.2.2", "Leader.waitForNewLeaderAck"),
       entry: [
-        { type: "effect", params: ({ context }) => ({ type: "currentEpoch.write", epoch: context.newEpoch }) },
-        { type: "effect", params: ({ context }) => ({ type: "learners.synchronize", epoch: context.newEpoch }) },
+        { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
+        { type: "learners.synchronize", params: ({ context }) => ({ epoch: context.newEpoch }) },
       ],
       always: { guard: "quorumSynced", target: "broadcast" },
       after: { initLimit: toSettling },
@@ -115,26 +113,25 @@ export const leading = peerSetup.createStateConfig({
       description:
         "Zab phase 3: the leader is established. It orders writes and commits them once a quorum has logged them.",
       meta: inZab("steps ℓ.3.1 and ℓ.3.2", "Leader.propose, Leader.processAck"),
-      entry: { type: "effect", params: ({ context }) => ({ type: "broadcast.open", epoch: context.newEpoch }) },
+      entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
       exit: {
-        type: "effect",
+        type: "broadcast.close",
         params: ({ event }) => ({
-          type: "broadcast.close",
           followed: ["COUNTER_EXHAUSTED", "EPOCH_OVERTAKEN", "LEADERSHIP_TRANSFERRED"].includes(event.type),
         }),
       },
       on: {
-        ACK: { actions: { type: "hot", params: { handler: "leader.ack" } } },
-        REQUEST: { actions: { type: "hot", params: { handler: "leader.request" } } },
-        LEARNER_PING: { actions: { type: "hot", params: { handler: "leader.ping" } } },
-        LEARNER_REVALIDATE: { actions: { type: "hot", params: { handler: "leader.revalidate" } } },
-        LEARNER_CAUGHT_UP: { actions: { type: "hot", params: { handler: "leader.caughtUp" } } },
-        LOG_APPENDED: { actions: { type: "hot", params: { handler: "leader.appended" } } },
+        ACK: hot("leader.ack"),
+        REQUEST: hot("leader.request"),
+        LEARNER_PING: hot("leader.ping"),
+        LEARNER_REVALIDATE: hot("leader.revalidate"),
+        LEARNER_CAUGHT_UP: hot("leader.caughtUp"),
+        LOG_APPENDED: hot("leader.appended"),
         TREE_DIFFERS: treeDiffers,
         EPOCH_OVERTAKEN: {
           target: toSettling,
           description: "A server cannot join until there is an epoch after the one that it has accepted.",
-          actions: { type: "effect", params: ({ event }) => ({ type: "acceptedEpoch.write", epoch: event.epoch }) },
+          actions: { type: "acceptedEpoch.write", params: ({ event }) => ({ epoch: event.epoch }) },
         },
         COUNTER_EXHAUSTED: {
           target: toSettling,

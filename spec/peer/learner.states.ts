@@ -7,6 +7,7 @@
  * durable, then currentEpoch, then the ack (ZOOKEEPER-3911, -4643, -4646, -4685).
  */
 import { assign } from "xstate";
+import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import { NO_ZXID, type Zxid } from "../vocabulary.ts";
 import { type PeerEvent, peerSetup, standing, treeDiffers } from "./setup.ts";
@@ -32,17 +33,11 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
       connecting: {
         description: "Connecting to the leader's quorum port. The leader may not listen yet.",
         meta: inZab("step f.1.1", "Learner.connectToLeader"),
-        entry: {
-          type: "effect",
-          params: ({ context }) => ({ type: "leader.connect", leader: context.leader ?? context.self }),
-        },
+        entry: { type: "leader.connect", params: ({ context }) => ({ leader: context.leader ?? context.self }) },
         on: {
           LEADER_CONNECTED: {
             target: "awaitingLeaderInfo",
-            actions: {
-              type: "effect",
-              params: ({ context }) => ({ type: "packet.send", packet: info, epoch: context.acceptedEpoch }),
-            },
+            actions: { type: "packet.send", params: ({ context }) => ({ packet: info, epoch: context.acceptedEpoch }) },
           },
           LEADER_CONNECT_FAILED: [
             {
@@ -74,13 +69,8 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
               actions: [
                 assign({ newEpoch: ({ event }) => event.epoch }),
                 {
-                  type: "effect",
-                  params: ({ context }) => ({
-                    type: "packet.send",
-                    packet: "ACKEPOCH",
-                    epoch: -1,
-                    zxid: standing(context),
-                  }),
+                  type: "packet.send",
+                  params: ({ context }) => ({ packet: "ACKEPOCH", epoch: -1, zxid: standing(context) }),
                 },
               ],
             },
@@ -95,7 +85,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         description:
           "The accepted epoch must be on disk before it is acknowledged. From then on, leaders of smaller epochs are rejected.",
         meta: inZab("step f.1.2", "Learner.registerWithLeader"),
-        entry: { type: "effect", params: ({ context }) => ({ type: "acceptedEpoch.write", epoch: context.newEpoch }) },
+        entry: { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         on: {
           ACCEPTED_EPOCH_WRITTEN: {
             guard: "wantedAccepted",
@@ -103,13 +93,8 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
             actions: [
               assign({ acceptedEpoch: ({ event }) => event.epoch }),
               {
-                type: "effect",
-                params: ({ context }) => ({
-                  type: "packet.send",
-                  packet: "ACKEPOCH",
-                  epoch: context.currentEpoch,
-                  zxid: standing(context),
-                }),
+                type: "packet.send",
+                params: ({ context }) => ({ packet: "ACKEPOCH", epoch: context.currentEpoch, zxid: standing(context) }),
               },
             ],
           },
@@ -124,13 +109,13 @@ function synchronization(kind: "participant" | "observer") {
   const live =
     kind === "participant"
       ? ({
-          PROPOSAL: { actions: { type: "hot", params: { handler: "history.proposal" } } },
-          COMMIT: { actions: { type: "hot", params: { handler: "history.commit" } } },
+          PROPOSAL: hot("history.proposal"),
+          COMMIT: hot("history.commit"),
         } as const)
       : ({
-          PROPOSAL: { actions: { type: "hot", params: { handler: "history.proposal" } } },
-          COMMIT: { actions: { type: "hot", params: { handler: "history.commit" } } },
-          INFORM: { actions: { type: "hot", params: { handler: "history.inform" } } },
+          PROPOSAL: hot("history.proposal"),
+          COMMIT: hot("history.commit"),
+          INFORM: hot("history.inform"),
         } as const);
   return peerSetup.createStateConfig({
     description: "Zab phase 2: store the leader's committed history before acknowledging it.",
@@ -146,7 +131,7 @@ function synchronization(kind: "participant" | "observer") {
         on: {
           DIFF: {
             target: "receivingHistory",
-            actions: { type: "effect", params: ({ context }) => ({ type: "history.open", after: context.lastZxid }) },
+            actions: { type: "history.open", params: ({ context }) => ({ after: context.lastZxid }) },
           },
           TRUNC: "truncating",
           SNAP: "receivingSnapshot",
@@ -156,12 +141,9 @@ function synchronization(kind: "participant" | "observer") {
         description: "Removing txns that the leader does not have. The tree is loaded again from the remaining txns.",
         entry: [
           peerSetup.assign({ treeInDoubt: true }),
-          {
-            type: "effect",
-            params: ({ event }) => ({ type: "log.truncate", zxid: zxidOf(event) }),
-          },
+          { type: "log.truncate", params: ({ event }) => ({ zxid: zxidOf(event) }) },
           // Packets that follow the TRUNC arrive while the disk is busy.
-          { type: "effect", params: ({ event }) => ({ type: "history.open", after: zxidOf(event) }) },
+          { type: "history.open", params: ({ event }) => ({ after: zxidOf(event) }) },
         ],
         on: {
           ...live,
@@ -194,13 +176,7 @@ function synchronization(kind: "participant" | "observer") {
         description: "The leader sends its whole tree. From the first byte on, the tree in memory is incomplete.",
         entry: [
           peerSetup.assign({ treeInDoubt: true }),
-          {
-            type: "effect",
-            params: ({ event }) => ({
-              type: "snapshot.receive",
-              zxid: zxidOf(event),
-            }),
-          },
+          { type: "snapshot.receive", params: ({ event }) => ({ zxid: zxidOf(event) }) },
         ],
         on: {
           SNAPSHOT_RECEIVED: {
@@ -211,8 +187,8 @@ function synchronization(kind: "participant" | "observer") {
       persistingSnapshot: {
         description: "The received tree must be on disk before later txns are logged (ZOOKEEPER-3642).",
         entry: [
-          { type: "effect", params: ({ event }) => ({ type: "history.open", after: zxidOf(event) }) },
-          { type: "effect", params: ({ event }) => ({ type: "snapshot.take", zxid: zxidOf(event) }) },
+          { type: "history.open", params: ({ event }) => ({ after: zxidOf(event) }) },
+          { type: "snapshot.take", params: ({ event }) => ({ zxid: zxidOf(event) }) },
         ],
         on: {
           ...live,
@@ -243,16 +219,16 @@ function synchronization(kind: "participant" | "observer") {
       loggingHistory: {
         description:
           "Committed txns are logged, synced and applied to the tree. Uncommitted ones wait (ZOOKEEPER-4394).",
-        entry: { type: "effect", params: { type: "history.log" } },
+        entry: "history.log",
         on: {
           ...live,
-          LOG_APPENDED: { actions: { type: "hot", params: { handler: "history.appended" } } },
+          LOG_APPENDED: hot("history.appended"),
           HISTORY_LOGGED: "persistingCurrentEpoch",
         },
       },
       persistingCurrentEpoch: {
         description: "With this epoch on disk, the server may win an election, so its history had to be stored first.",
-        entry: { type: "effect", params: ({ context }) => ({ type: "currentEpoch.write", epoch: context.newEpoch }) },
+        entry: { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         on: {
           ...live,
           CURRENT_EPOCH_WRITTEN: {
@@ -260,10 +236,7 @@ function synchronization(kind: "participant" | "observer") {
             target: "awaitingUpToDate",
             actions: [
               assign({ currentEpoch: ({ event }) => event.epoch }),
-              {
-                type: "effect",
-                params: ({ context }) => ({ type: "packet.send", packet: "ACK", epoch: context.newEpoch }),
-              },
+              { type: "packet.send", params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }) },
             ],
           },
         },
@@ -277,10 +250,7 @@ function synchronization(kind: "participant" | "observer") {
           UPTODATE: {
             target: serving,
             // The second ack of NEWLEADER, which the leader expects and ignores.
-            actions: {
-              type: "effect",
-              params: ({ context }) => ({ type: "packet.send", packet: "ACK", epoch: context.newEpoch }),
-            },
+            actions: { type: "packet.send", params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }) },
           },
         },
       },
@@ -292,22 +262,22 @@ function broadcast(kind: "participant" | "observer") {
   const live =
     kind === "participant"
       ? ({
-          PROPOSAL: { actions: { type: "hot", params: { handler: "learner.proposal" } } },
-          COMMIT: { actions: { type: "hot", params: { handler: "learner.commit" } } },
+          PROPOSAL: hot("learner.proposal"),
+          COMMIT: hot("learner.commit"),
         } as const)
-      : ({ INFORM: { actions: { type: "hot", params: { handler: "learner.inform" } } } } as const);
+      : ({ INFORM: hot("learner.inform") } as const);
   return peerSetup.createStateConfig({
     description:
       "Zab phase 3: clients are served. Proposals are logged and acknowledged, commits are applied in order.",
     meta: inZab("steps f.3.2 and f.3.3", "Follower.processPacket, Observer.processPacket"),
-    entry: { type: "effect", params: ({ context }) => ({ type: "learner.open", epoch: context.newEpoch }) },
-    exit: { type: "effect", params: { type: "learner.close" } },
+    entry: { type: "learner.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
+    exit: "learner.close",
     on: {
       ...live,
-      LOG_APPENDED: { actions: { type: "hot", params: { handler: "learner.appended" } } },
-      PING: { actions: { type: "hot", params: { handler: "learner.ping" } } },
-      SYNC: { actions: { type: "hot", params: { handler: "learner.sync" } } },
-      REVALIDATE: { actions: { type: "hot", params: { handler: "learner.revalidate" } } },
+      LOG_APPENDED: hot("learner.appended"),
+      PING: hot("learner.ping"),
+      SYNC: hot("learner.sync"),
+      REVALIDATE: hot("learner.revalidate"),
       TREE_DIFFERS: treeDiffers,
     },
   });
@@ -321,13 +291,11 @@ const endings = {
   CURRENT_EPOCH_WRITTEN: {},
 } as const;
 
-const leave = { type: "effect", params: { type: "leader.disconnect" } } as const;
-
 export const following = peerSetup.createStateConfig({
   description: "This server follows the elected leader.",
   meta: inZab("the follower's steps", "Follower.followLeader"),
   initial: "discovery",
-  exit: leave,
+  exit: "leader.disconnect",
   on: endings,
   states: {
     discovery: discovery("FOLLOWERINFO"),
@@ -340,7 +308,7 @@ export const observing = peerSetup.createStateConfig({
   description: "This server has no vote. It serves reads and forwards writes.",
   meta: { origin: "Not in the Zab paper; Observer.observeLeader" },
   initial: "discovery",
-  exit: leave,
+  exit: "leader.disconnect",
   on: endings,
   states: {
     discovery: discovery("OBSERVERINFO"),

@@ -9,7 +9,7 @@
  */
 
 import { assign } from "xstate";
-import type { HotIn } from "../chart-actions.ts";
+import { type HotIn, hot } from "../chart-actions.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import { forgetRole, initialContext, peerSetup, standing } from "./setup.ts";
@@ -29,7 +29,7 @@ const life = peerSetup.createStateConfig({
   states: {
     recovering: {
       description: "Loading the newest snapshot and replaying the log.",
-      entry: { type: "effect", params: { type: "storage.recover" } },
+      entry: "storage.recover",
       on: {
         RECOVERED: [
           { guard: "standalone", target: "standalone", actions: takeRecovered },
@@ -42,7 +42,7 @@ const life = peerSetup.createStateConfig({
     },
     repairing: {
       description: "The damaged files are set aside. The server then joins without a vote, and gets the leader's tree.",
-      entry: { type: "effect", params: { type: "storage.repair" } },
+      entry: "storage.repair",
       on: {
         RECOVERED: { target: "looking", actions: takeRecovered },
         // The election may be undone meanwhile.
@@ -51,10 +51,10 @@ const life = peerSetup.createStateConfig({
     },
     standalone: {
       description: "The only server: a txn is committed as soon as it is in its log.",
-      entry: { type: "effect", params: { type: "standalone.open" } },
-      exit: { type: "effect", params: { type: "standalone.close" } },
+      entry: "standalone.open",
+      exit: "standalone.close",
       on: {
-        LOG_APPENDED: { actions: { type: "hot", params: { handler: "standalone.appended" } } },
+        LOG_APPENDED: hot("standalone.appended"),
       },
     },
     looking: {
@@ -62,15 +62,11 @@ const life = peerSetup.createStateConfig({
       entry: [
         forgetRole,
         {
-          type: "effect",
-          params: ({ context }) => ({
-            type: "election.start",
-            zxid: standing(context),
-            currentEpoch: context.currentEpoch,
-          }),
+          type: "election.start",
+          params: ({ context }) => ({ zxid: standing(context), currentEpoch: context.currentEpoch }),
         },
       ],
-      exit: { type: "effect", params: { type: "uncommitted.apply" } },
+      exit: "uncommitted.apply",
       initial: "voting",
       on: {
         ELECTED: [
@@ -90,8 +86,8 @@ const life = peerSetup.createStateConfig({
         readOnly: {
           description:
             "There is still no leader. Clients that allow read-only mode can read the last committed state (readonlymode.enabled).",
-          entry: { type: "effect", params: { type: "readOnly.open" } },
-          exit: { type: "effect", params: { type: "readOnly.close" } },
+          entry: "readOnly.open",
+          exit: "readOnly.close",
         },
       },
     },
@@ -100,7 +96,7 @@ const life = peerSetup.createStateConfig({
     observing,
     settling: {
       description: "The role has ended. Waiting until all disk writes are complete.",
-      entry: { type: "effect", params: { type: "role.settle" } },
+      entry: "role.settle",
       on: {
         SETTLED: [
           {
@@ -132,9 +128,8 @@ const life = peerSetup.createStateConfig({
       type: "final",
       description: "Storage has failed or all epochs are used up. The server exits, and an operator must restart it.",
       entry: {
-        type: "effect",
+        type: "server.exit",
         params: ({ event }) => ({
-          type: "server.exit",
           code: 1,
           reason: event.type === "STORAGE_FAILED" ? `${event.code}: ${event.message}` : EPOCHS_EXHAUSTED,
         }),

@@ -152,8 +152,8 @@ test("a server that has lost its history reports none until it has acknowledged 
   for (const event of events) {
     const [next, actions] = transition(peerMachine, snapshot, event);
     snapshot = next;
-    for (const { params } of actions) {
-      const { type, packet, zxid } = (params ?? {}) as { type?: string; packet?: string; zxid?: Zxid };
+    for (const { type, params } of actions) {
+      const { packet, zxid } = (params ?? {}) as { packet?: string; zxid?: Zxid };
       if (type === "election.start") said.push(["vote", zxid]);
       if (packet === "ACKEPOCH") said.push(["ACKEPOCH", zxid]);
     }

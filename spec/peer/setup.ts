@@ -1,6 +1,6 @@
 /** The parts of the peer chart: its context, events and effects, and the conditions of its guards. */
 import { setup } from "xstate";
-import type { HotParams } from "../chart-actions.ts";
+import { chartActions } from "../chart-actions.ts";
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { MAX_EPOCH, NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
@@ -189,10 +189,7 @@ export const peerSetup = setup({
     events: {} as PeerEvent,
     input: {} as PeerInput,
   },
-  actions: {
-    effect: (_, _effect: PeerEffect) => {},
-    hot: (_, _core: HotParams) => {},
-  },
+  actions: chartActions<PeerEffect>(),
   guards: {
     standalone: ({ context }) => context.standalone,
     electedSelf: ({ context, event }) => event.type === "ELECTED" && event.leader === context.self,
@@ -262,9 +259,8 @@ export const treeDiffers = {
   actions: [
     peerSetup.assign({ treeInDoubt: true }),
     {
-      type: "effect",
-      params: ({ event }: { event: Extract<PeerEvent, { type: "TREE_DIFFERS" }> }) =>
-        ({ type: "storage.distrust", zxid: event.zxid }) as const,
+      type: "storage.distrust",
+      params: ({ event }: { event: Extract<PeerEvent, { type: "TREE_DIFFERS" }> }) => ({ zxid: event.zxid }),
     },
   ],
 } as const;

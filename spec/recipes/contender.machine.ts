@@ -55,8 +55,7 @@ function leaseLeftMs({ timeoutMs, ageMs }: Confirmation): number {
   return (timeoutMs * 3) / 5 - ageMs;
 }
 
-const effect = <const Type extends string>(type: Type) => ({ type: "effect", params: { type } }) as const;
-const stop = (reason: LossReason) => ({ type: "effect", params: { type: "holder.stop", reason } }) as const;
+const stop = (reason: LossReason) => ({ type: "holder.stop", params: { reason } }) as const;
 
 export const contenderMachine = setup({
   types: { context: {} as Confirmation, events: {} as ContenderEvent },
@@ -82,35 +81,35 @@ export const contenderMachine = setup({
         SESSION_ENDED: ".inDoubt",
         NODE_DELETED: ".inDoubt",
         DISCONNECTED: {},
-        REFUSED: { target: "leaving", actions: effect("caller.refuse") },
+        REFUSED: { target: "leaving", actions: "caller.refuse" },
         RELEASE_REQUESTED: "leaving",
         CLIENT_ENDED: "released",
       },
       states: {
         creating: {
           description: "Its node is being created, under a name that only this contender uses.",
-          entry: effect("node.create"),
+          entry: "node.create",
           on: { CREATED: "waiting", ANSWER_LOST: "inDoubt" },
         },
         inDoubt: {
           description: "It may have a node that it does not know, or one that it cannot use. It removes them all.",
-          entry: effect("nodes.remove"),
+          entry: "nodes.remove",
           on: { NODES_REMOVED: "creating" },
         },
         waiting: {
           description: "It watches the last node that blocks it.",
-          entry: effect("turn.await"),
+          entry: "turn.await",
           on: { TURN_CAME: "confirming" },
         },
         confirming: {
           description: "No node blocks it, but that answer may be old. It asks for its first lease.",
-          entry: effect("lease.confirm"),
+          entry: "lease.confirm",
           on: {
             CONFIRMED: [
               {
                 guard: "isFresh",
                 target: "#contender.held",
-                actions: [assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })), effect("caller.grant")],
+                actions: [assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })), "caller.grant"],
               },
               // With a link that stays this slow it would never hold, and would block all behind it.
               { target: "inDoubt" },
@@ -138,13 +137,13 @@ export const contenderMachine = setup({
       states: {
         holding: {
           description: "It renews the lease every T/5.",
-          after: { renewal: { actions: effect("lease.confirm") } },
+          after: { renewal: { actions: "lease.confirm" } },
           on: { DISCONNECTED: "suspended" },
         },
         suspended: {
           description:
             "There is no connection. It holds on for the rest of its lease, and renews it as soon as it can.",
-          entry: effect("lease.confirm"),
+          entry: "lease.confirm",
           on: { DISCONNECTED: {} },
         },
       },
@@ -152,7 +151,7 @@ export const contenderMachine = setup({
     lost: {
       description:
         "The holder was told to stop. Its node stays for T/5, so that it has time to do so if the session lives.",
-      entry: effect("work.stop"),
+      entry: "work.stop",
       after: { grace: "leaving" },
       on: {
         RELEASE_REQUESTED: "leaving",
@@ -164,10 +163,10 @@ export const contenderMachine = setup({
     },
     leaving: {
       description: "Its nodes are removed in the background, however long that takes, and in a new session if need be.",
-      entry: effect("nodes.remove"),
+      entry: "nodes.remove",
       on: {
         NODES_REMOVED: "released",
-        REFUSED: { target: "released", actions: effect("caller.refuse") },
+        REFUSED: { target: "released", actions: "caller.refuse" },
         CLIENT_ENDED: "released",
         RELEASE_REQUESTED: {},
         SESSION_ENDED: {},
@@ -177,7 +176,7 @@ export const contenderMachine = setup({
     released: {
       description: "It has no node, or one that ends with the session.",
       type: "final",
-      entry: effect("work.stop"),
+      entry: "work.stop",
     },
   },
 });

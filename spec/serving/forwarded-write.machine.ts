@@ -40,8 +40,7 @@ const writeSetup = setup({
   actions: chartActions<ForwardedWriteEffect>(),
 });
 
-const effect = (type: ForwardedWriteEffect["type"]) => ({ type: "effect", params: { type } }) as const;
-const submit = { target: "submitted", actions: effect("request.submit") } as const;
+const submit = { target: "submitted", actions: "request.submit" } as const;
 
 const write = writeSetup.createStateConfig({
   description: "A write takes effect at most once.",
@@ -66,7 +65,7 @@ const write = writeSetup.createStateConfig({
     },
     givenUp: {
       description: "This server cannot know the outcome. No later request of the connection is submitted.",
-      entry: effect("connection.end"),
+      entry: "connection.end",
       on: { CONNECTION_ENDED: "#orphaned" },
     },
   },
@@ -106,7 +105,7 @@ export const forwardedWriteMachine = writeSetup.createMachine({
       type: "final",
       description:
         "The write may still be committed. Its txn must not answer a request of the session's next connection.",
-      entry: effect("orphan.remember"),
+      entry: "orphan.remember",
     },
   },
 });

@@ -12,7 +12,7 @@
  * list changes nothing. The timers only send clients away: whether a client is answered depends on its lease alone.
  */
 import { setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 // Ages of a lease, as parts of T.
 /** From this age on, the client is reported at once instead of at the next tick, so that a busy one never waits. */
@@ -65,13 +65,12 @@ const leaseSetup = setup({
   },
 });
 
-const effect = (type: LeaseEffect["type"]) => ({ type: "effect", params: { type } }) as const;
-const confirm = (target: string) => ({ target, actions: effect("leases.extend") }) as const;
-const beginWithoutLeader = { target: "#leaderless", actions: effect("wait.begin") } as const;
+const confirm = (target: string) => ({ target, actions: "leases.extend" }) as const;
+const beginWithoutLeader = { target: "#leaderless", actions: "wait.begin" } as const;
 
 const checking = leaseSetup.createStateConfig({
   description: "Clients are checked at the end of the turn, since a confirmation may be waiting in a socket.",
-  on: { TURN_ENDED: { actions: effect("clients.sendAway") }, CLIENTS_REMAIN: "waiting", NO_CLIENT_REMAINS: "empty" },
+  on: { TURN_ENDED: { actions: "clients.sendAway" }, CLIENTS_REMAIN: "waiting", NO_CLIENT_REMAINS: "empty" },
 });
 const waiting = { description: "No client's deadline has passed.", after: { nextDeadline: "checking" } } as const;
 const empty = { description: "No client has a session here." } as const;
@@ -79,7 +78,7 @@ const empty = { description: "No client has a session here." } as const;
 const life = leaseSetup.createStateConfig({
   initial: "leaderless",
   on: {
-    CLIENT_HEARD: { actions: { type: "hot", params: { handler: "lease.request" } } },
+    CLIENT_HEARD: hot("lease.request"),
     LEADER_FOUND: ".confirmed",
     STARTED_ALONE: ".alone",
   },
@@ -93,7 +92,7 @@ const life = leaseSetup.createStateConfig({
     alone: {
       description: "No other server can expire this server's sessions, so it renews their leases itself.",
       on: {
-        CLIENT_HEARD: { actions: { type: "hot", params: { handler: "lease.grant" } } },
+        CLIENT_HEARD: hot("lease.grant"),
         ROLE_ENDED: beginWithoutLeader,
       },
     },
@@ -106,7 +105,7 @@ const life = leaseSetup.createStateConfig({
         idle: { description: "No report is due.", on: { REPORT_DUE: "due" } },
         due: {
           description: "All clients that are heard in this turn share one report.",
-          on: { TURN_ENDED: { target: "#reported", actions: [effect("wait.begin"), effect("report.send")] } },
+          on: { TURN_ENDED: { target: "#reported", actions: ["wait.begin", "report.send"] } },
         },
       },
     },

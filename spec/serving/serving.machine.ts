@@ -5,7 +5,7 @@
  * the next leader is elected. Their leases (lease-renewal.machine.ts) apply in every state.
  */
 import { assign, setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 interface ServingInput {
   readonly leaderServes: boolean;
@@ -60,16 +60,15 @@ const servingSetup = setup({
   delays: { newcomersWait: NEWCOMERS_WAIT_MS, keep: ({ context }) => context.keepMs },
 });
 
-const effect = <const Type extends ServingEffect["type"]>(type: Type) =>
-  ({ type: "effect", params: { type } }) as const;
-const applied = { TXN_APPLIED: { actions: { type: "hot", params: { handler: "clients.committed" } } } } as const;
+const applied = { TXN_APPLIED: hot("clients.committed") } as const;
 const epochOf = (event: ServingEvent): number | null => (event.type === "ROLE_STARTED" ? event.epoch : null);
 
 const open = [
   {
-    type: "effect",
-    params: ({ context, event }: { context: ServingContext; event: ServingEvent }) =>
-      ({ type: "requests.open", newEpoch: epochOf(event) !== context.epoch }) as const,
+    type: "requests.open",
+    params: ({ context, event }: { context: ServingContext; event: ServingEvent }) => ({
+      newEpoch: epochOf(event) !== context.epoch,
+    }),
   },
   servingSetup.assign({ epoch: ({ event }) => epochOf(event) }),
 ] as const;
@@ -78,7 +77,7 @@ const newcomers = servingSetup.createStateConfig({
   initial: "waiting",
   states: {
     waiting: { description: "New clients wait for the next role.", after: { newcomersWait: "refused" } },
-    refused: { description: "New clients are disconnected, and try other servers.", entry: effect("newcomers.drop") },
+    refused: { description: "New clients are disconnected, and try other servers.", entry: "newcomers.drop" },
   },
 });
 
@@ -90,19 +89,19 @@ const life = servingSetup.createStateConfig({
       {
         guard: "leadsWithoutClients",
         target: ".serving",
-        actions: [effect("clients.drop"), ...open],
+        actions: ["clients.drop", ...open],
         description: "With leaderServes=no, the clients of its time as a follower must leave.",
       },
       {
         guard: "missedEpoch",
         target: ".serving",
-        actions: [effect("sessions.drop"), ...open],
+        actions: ["sessions.drop", ...open],
         description:
           "The leader of an epoch in between may have been Apache's, which does not record that sessions move.",
       },
       { target: ".serving", actions: open },
     ],
-    ROLE_ENDED: { target: ".closed", actions: [effect("role.forget"), effect("clients.drop")] },
+    ROLE_ENDED: { target: ".closed", actions: ["role.forget", "clients.drop"] },
   },
   states: {
     closed: {
@@ -119,14 +118,14 @@ const life = servingSetup.createStateConfig({
       },
       states: {
         open: { description: "Writes go to the leader.", on: { ROLE_ENDING: "paused" } },
-        paused: { ...newcomers, description: "New writes wait for the next role.", entry: effect("requests.pause") },
+        paused: { ...newcomers, description: "New writes wait for the next role.", entry: "requests.pause" },
       },
     },
     leaderless: {
       description: "Sessions stay connected and read. Their writes wait for the next leader.",
       type: "parallel",
-      entry: [effect("role.forget"), effect("requests.pause")],
-      after: { keep: { target: "closed", actions: effect("clients.drop") } },
+      entry: ["role.forget", "requests.pause"],
+      after: { keep: { target: "closed", actions: "clients.drop" } },
       states: {
         output: {
           description: "Whether replies and events are sent.",

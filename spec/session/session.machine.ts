@@ -7,7 +7,7 @@
  * closeSession is prepared (ZOOKEEPER-1208: nodes that it creates in the meantime remain).
  */
 import { setup } from "xstate";
-import { chartActions, type HotIn } from "../chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 export type SessionEvent =
   /** createSession was committed and applied. */
@@ -47,8 +47,8 @@ const life = sessionSetup.createStateConfig({
       description: "The client sends messages in time. Writes are accepted from the session's owner.",
       initial: "opening",
       on: {
-        TOUCHED: { actions: { type: "hot", params: { handler: "session.touch" } } },
-        WRITE: { actions: { type: "hot", params: { handler: "session.write" } } },
+        TOUCHED: hot("session.touch"),
+        WRITE: hot("session.write"),
         REATTACHED: {},
         MOVED: ".moved",
         CLOSE_PREPARED: "closing",
@@ -80,7 +80,7 @@ const life = sessionSetup.createStateConfig({
     },
     expired: {
       description: "The session has timed out. Its writes are rejected until its closeSession is proposed.",
-      entry: { type: "effect", params: { type: "session.requestClose" } },
+      entry: "session.requestClose",
       on: {
         // Expiry is final, even if the client becomes active again.
         TOUCHED: {},
@@ -103,7 +103,7 @@ const life = sessionSetup.createStateConfig({
     closed: {
       description: "Every server that has applied the txn has deleted the session and its ephemeral nodes.",
       type: "final",
-      entry: { type: "effect", params: { type: "session.forget" } },
+      entry: "session.forget",
     },
   },
 });

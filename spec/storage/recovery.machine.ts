@@ -29,7 +29,7 @@ import {
   UNFINISHED_REPAIR,
 } from "./recovery-setup.ts";
 
-const startWithoutHistory = { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } } as const;
+const startWithoutHistory = { type: "recovery.startEmpty", params: { zxid: NO_ZXID } } as const;
 
 export const recoveryMachine = recoverySetup.createMachine({
   id: "recovery",
@@ -56,12 +56,12 @@ export const recoveryMachine = recoverySetup.createMachine({
   states: {
     settling: {
       description: "Waiting until pending writes are complete, so that they do not interfere with recovery.",
-      entry: { type: "effect", params: { type: "recovery.settle" } },
+      entry: "recovery.settle",
       on: { WRITES_SETTLED: "listing" },
     },
     listing: {
       description: "Listing snapshots and logs.",
-      entry: { type: "effect", params: { type: "recovery.list" } },
+      entry: "recovery.list",
       on: {
         LISTED: {
           target: "history",
@@ -108,10 +108,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         inspecting: {
           description:
             "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
-          entry: {
-            type: "effect",
-            params: ({ context }) => ({ type: "recovery.inspectSnapshot", file: context.snapshots[0] ?? "" }),
-          },
+          entry: { type: "recovery.inspectSnapshot", params: ({ context }) => ({ file: context.snapshots[0] ?? "" }) },
           on: {
             SNAPSHOT_WHOLE: "loading",
             SNAPSHOT_UNUSABLE: {
@@ -126,10 +123,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         loading: {
           description:
             "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
-          entry: {
-            type: "effect",
-            params: ({ context }) => ({ type: "recovery.loadSnapshot", file: context.snapshots[0] ?? "" }),
-          },
+          entry: { type: "recovery.loadSnapshot", params: ({ context }) => ({ file: context.snapshots[0] ?? "" }) },
           on: {
             SNAPSHOT_LOADED: { target: "replaying", actions: assign({ hasSnapshot: true }) },
             SNAPSHOT_UNUSABLE: {
@@ -143,7 +137,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         probing: {
           description: "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
-          entry: { type: "effect", params: { type: "recovery.probeLogs" } },
+          entry: "recovery.probeLogs",
           on: {
             LOGS_EMPTY: "fresh",
             LOGS_HOLD_TXNS: [
@@ -151,7 +145,7 @@ export const recoveryMachine = recoverySetup.createMachine({
                 description: "An operator has confirmed that the logs contain the whole history.",
                 guard: "trustsLogsAlone",
                 target: "replaying",
-                actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
+                actions: { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } },
               },
               { target: "doubting", actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }) },
             ],
@@ -163,20 +157,20 @@ export const recoveryMachine = recoverySetup.createMachine({
             {
               guard: "mayStartEmpty",
               target: "replaying",
-              actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: ZERO_ZXID } },
+              actions: { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } },
             },
             {
               description:
                 "The server may join an ensemble, but with its empty history it may neither vote nor be elected.",
               target: "replaying",
-              actions: { type: "effect", params: { type: "recovery.startEmpty", zxid: NO_ZXID } },
+              actions: { type: "recovery.startEmpty", params: { zxid: NO_ZXID } },
             },
           ],
         },
         replaying: {
           description:
             "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
-          entry: { type: "effect", params: { type: "recovery.replay" } },
+          entry: "recovery.replay",
           on: {
             REPLAYED: [
               {
@@ -213,7 +207,7 @@ export const recoveryMachine = recoverySetup.createMachine({
       states: {
         reading: {
           description: "Reading both files and temporary files of interrupted renames.",
-          entry: { type: "effect", params: { type: "recovery.readEpochs" } },
+          entry: "recovery.readEpochs",
           on: {
             EPOCHS_READ: {
               target: "judging",
@@ -277,7 +271,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         revoking: {
           description: "Storing that this server has no vote. What remains of its files could look like a history.",
-          entry: { type: "effect", params: { type: "recovery.revokeVote" } },
+          entry: "recovery.revokeVote",
           on: {
             EPOCH_WRITTEN: {
               target: "settingAside",
@@ -287,7 +281,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         settingAside: {
           description: "Renaming all snapshots and logs. Nothing is deleted.",
-          entry: { type: "effect", params: { type: "recovery.setAside" } },
+          entry: "recovery.setAside",
           on: { FILES_SET_ASIDE: { target: "#recovery.promising", actions: assign({ damage: null }) } },
         },
       },
@@ -304,10 +298,7 @@ export const recoveryMachine = recoverySetup.createMachine({
     },
     removing: {
       description: "Removing one of them.",
-      entry: {
-        type: "effect",
-        params: ({ context }) => context.cuts.slice(0, 1).map((cut) => ({ type: "recovery.cut" as const, cut })),
-      },
+      entry: { type: "recovery.cut", params: ({ context }) => ({ cut: context.cuts[0]! }) },
       on: {
         CUT_MADE: { target: "cutting", actions: assign({ cuts: ({ context }) => context.cuts.slice(1) }) },
       },
@@ -315,7 +306,7 @@ export const recoveryMachine = recoverySetup.createMachine({
     creating: {
       description:
         "Writing the first snapshot of a new directory. Later starts need it to know that the logs are complete.",
-      entry: { type: "effect", params: { type: "recovery.createSnapshot" } },
+      entry: "recovery.createSnapshot",
       on: {
         SNAPSHOT_CREATED: { target: "cutting", actions: assign({ hasSnapshot: true }) },
       },
@@ -337,8 +328,8 @@ export const recoveryMachine = recoverySetup.createMachine({
           description:
             "Needed for a formerly standalone directory, or after a crash between the synced txns and currentEpoch.",
           entry: {
-            type: "effect",
-            params: ({ context }) => ({ type: "recovery.writeEpoch", kind: "currentEpoch", epoch: dueEpoch(context) }),
+            type: "recovery.writeEpoch",
+            params: ({ context }) => ({ kind: "currentEpoch", epoch: dueEpoch(context) }),
           },
           on: {
             EPOCH_WRITTEN: {
@@ -350,12 +341,8 @@ export const recoveryMachine = recoverySetup.createMachine({
         writingAccepted: {
           description: "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
           entry: {
-            type: "effect",
-            params: ({ context }) => ({
-              type: "recovery.writeEpoch",
-              kind: "acceptedEpoch",
-              epoch: duePromise(context),
-            }),
+            type: "recovery.writeEpoch",
+            params: ({ context }) => ({ kind: "acceptedEpoch", epoch: duePromise(context) }),
           },
           on: {
             EPOCH_WRITTEN: {
@@ -369,10 +356,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         tidying: {
           description: "currentEpoch is stored, so the temporary file of its last write is removed.",
-          entry: {
-            type: "effect",
-            params: { type: "recovery.cut", cut: { kind: "removeLeftover", file: "currentEpoch.tmp" } },
-          },
+          entry: { type: "recovery.cut", params: { cut: { kind: "removeLeftover", file: "currentEpoch.tmp" } } },
           on: { CUT_MADE: "#recovery.ready" },
         },
       },
@@ -381,9 +365,8 @@ export const recoveryMachine = recoverySetup.createMachine({
       description: "Database, log and epochs agree with the disk. A damaged server has an empty database and no vote.",
       type: "final",
       entry: {
-        type: "effect",
+        type: "recovery.recovered",
         params: ({ context }) => ({
-          type: "recovery.recovered",
           lastZxid: context.lastZxid,
           currentEpoch: dueEpoch(context),
           acceptedEpoch: duePromise(context),
@@ -394,11 +377,7 @@ export const recoveryMachine = recoverySetup.createMachine({
     failed: {
       description: "The server does not start, because its data may be wrong.",
       initial: "disk",
-      entry: {
-        type: "effect",
-        params: ({ context }) =>
-          context.failure === null ? [] : [{ type: "recovery.failed" as const, failure: context.failure }],
-      },
+      entry: { type: "recovery.failed", params: ({ context }) => ({ failure: context.failure! }) },
       states: {
         disk: { type: "final", description: "An operation failed: EIO, ENOSPC, EACCES." },
         layout: { type: "final", description: "Files are in the wrong directory." },

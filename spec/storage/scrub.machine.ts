@@ -31,12 +31,12 @@ export const scrubMachine = setup({
     resting: { description: "A pause between two rounds.", on: { RESTED: "verifying" } },
     verifying: {
       description: "Reading snapshots and logs slowly, newest first, and checking their checksums.",
-      entry: { type: "effect", params: { type: "scrub.verify" } },
+      entry: "scrub.verify",
       on: {
         FILES_WHOLE: "resting",
         DAMAGE_FOUND: {
           target: "covering",
-          actions: { type: "effect", params: ({ event }) => ({ type: "scrub.cover", damage: event.damage }) },
+          actions: { type: "scrub.cover", params: ({ event }) => ({ damage: event.damage }) },
         },
         INTERRUPTED: "resting",
       },
@@ -47,7 +47,7 @@ export const scrubMachine = setup({
     },
     settingAside: {
       description: "Renaming the damaged file and all older ones, so that those that remain have no gap.",
-      entry: { type: "effect", params: { type: "scrub.setAside" } },
+      entry: "scrub.setAside",
       on: { FILES_SET_ASIDE: "resting", INTERRUPTED: "resting" },
     },
   },

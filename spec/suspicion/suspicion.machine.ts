@@ -34,16 +34,12 @@ const suspicionSetup = setup({
 type Doubt = Extract<Verdict, { readonly failing: Failing }>;
 
 const about = (type: "doubt.report" | "role.end") =>
-  ({
-    type: "effect",
-    params: ({ event }: { event: Doubt }) => ({ type, leader: event.leader, failing: event.failing }),
-  }) as const;
+  ({ type, params: ({ event }: { event: Doubt }) => ({ leader: event.leader, failing: event.failing }) }) as const;
 
 const aboutEpoch = (type: "epoch.skip" | "threat.report") =>
   ({
-    type: "effect",
+    type,
     params: ({ event }: { event: { server: ServerId; epoch: Epoch } }) => ({
-      type,
       server: event.server,
       epoch: event.epoch,
     }),
@@ -60,17 +56,17 @@ const leader = suspicionSetup.createStateConfig({
     LEADER_ENDED: {
       target: ".leaderless",
       description: "The server that was elected has ended before it could lead. Further calls would waste initLimit.",
-      actions: { type: "effect", params: { type: "role.abandon" } },
+      actions: "role.abandon",
     },
     LEADER_APPOINTED: {
       target: ".trusting",
       description:
         "Votes have not decided the election, because the servers that reach a quorum do not reach each other.",
-      actions: { type: "effect", params: ({ event }) => ({ type: "election.appoint", vote: event.vote }) },
+      actions: { type: "election.appoint", params: ({ event }) => ({ vote: event.vote }) },
     },
     HISTORY_ELSEWHERE: {
       target: ".constrained",
-      actions: { type: "effect", params: ({ event }) => ({ type: "constraint.report", ahead: event.ahead }) },
+      actions: { type: "constraint.report", params: ({ event }) => ({ ahead: event.ahead }) },
     },
   },
   states: {
@@ -105,12 +101,12 @@ const disk = suspicionSetup.createStateConfig({
   states: {
     working: {
       description: "No write has been waiting for long.",
-      on: { DISK_STALLED: { target: "stalled", actions: { type: "effect", params: { type: "stall.report" } } } },
+      on: { DISK_STALLED: { target: "stalled", actions: "stall.report" } },
     },
     stalled: {
       description:
         "The disk hangs or is full. Heartbeats say so, and a quorum of other servers replaces such a leader.",
-      on: { DISK_ANSWERED: { target: "working", actions: { type: "effect", params: { type: "recovery.report" } } } },
+      on: { DISK_ANSWERED: { target: "working", actions: "recovery.report" } },
     },
   },
 });

@@ -1,12 +1,12 @@
 /** Charts with features that the production charts use rarely or not at all, so that the comparison covers them too. */
 import fc from "fast-check";
 import { assign, setup } from "xstate";
-import { chartActions } from "../../../spec/chart-actions.ts";
+import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import type { ChartSamples } from "./samples.ts";
 
 type Effect = { readonly type: "note.write"; readonly text: string };
 
-const say = (text: string) => ({ type: "effect", params: { type: "note.write", text } }) as const;
+const say = (text: string) => ({ type: "note.write", params: { text } }) as const;
 
 /** Parallel regions, history, nested final states with onDone, eventless transitions, and assigns between effects. */
 const regionsMachine = setup({
@@ -33,7 +33,7 @@ const regionsMachine = setup({
       type: "parallel",
       entry: say("run"),
       exit: say("stop"),
-      on: { PAUSE: "paused", READ: { actions: { type: "hot", params: { handler: "runner.read" } } } },
+      on: { PAUSE: "paused", READ: hot("runner.read") },
       onDone: { target: "finished", actions: say("all done") },
       states: {
         again: { description: "Where they were.", type: "history", history: "deep" },

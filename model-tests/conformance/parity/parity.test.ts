@@ -13,6 +13,7 @@ import {
   initialTransition,
   transition,
 } from "xstate";
+import { isEffect } from "../../../spec/chart-actions.ts";
 import { charts } from "../../../spec/charts.ts";
 import { ChartRunner } from "../../../src/common/charts/chart-runner.ts";
 import { type ChartAction, initialStep, step } from "../../../src/common/charts/chart-step.ts";
@@ -49,7 +50,7 @@ function meaning(snapshot: AnyMachineSnapshot): unknown {
 
 const plain = (actions: readonly ChartAction[]) => actions.map(({ type, params }) => ({ type, params }));
 const effectsOf = (actions: readonly ChartAction[]) =>
-  actions.filter(({ type }) => type === "effect").flatMap(({ params }) => params);
+  actions.filter(({ type }) => isEffect(type)).map(({ type, params }) => ({ type, ...(params as object) }));
 
 /** A frozen context causes an error if the interpreter or a chart changes it in place. */
 function frozen(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
@@ -91,7 +92,7 @@ class Timers {
 
   follow(actions: readonly ChartAction[]): void {
     for (const { type, params } of actions) {
-      const { id, delay, sendId } = params as { id?: string; delay?: number; sendId?: string };
+      const { id, delay, sendId } = (params ?? {}) as { id?: string; delay?: number; sendId?: string };
       if (type === "xstate.raise" && delay !== undefined && id !== undefined) this.armed.add(id);
       if (type === "xstate.cancel" && sendId !== undefined) this.armed.delete(sendId);
     }

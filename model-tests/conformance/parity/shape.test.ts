@@ -10,7 +10,6 @@ import { type ChartSamples, chartSamples } from "./samples.ts";
 import { shapeViolations } from "./shape.ts";
 import { STEPS, walks } from "./walk.ts";
 
-const NOUN_VERB = /^[a-z][A-Za-z0-9]*\.[a-z][A-Za-z0-9]*$/;
 const SPEC = inCheckout("spec");
 
 test("spec/charts.ts lists every *.machine.ts once", async () => {
@@ -30,19 +29,13 @@ describe.for(charts)("$machine.id", ({ machine }) => {
     expect(shapeViolations(machine)).toEqual([]);
   });
 
-  test("has a context that JSON can represent, and effect names of the form noun.verb", () => {
+  test("has a context that JSON can represent", () => {
     walks(machine, chartSamples[machine.id] as ChartSamples, ({ input, next }) => {
-      let { snapshot, actions } = initialStep(machine, input);
+      let { snapshot } = initialStep(machine, input);
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
         const lost = notPlain(snapshot.context);
         if (lost !== undefined) expect.fail(`${lost} is not JSON-plain`);
-        for (const { type, params } of actions) {
-          if (type !== "effect") continue;
-          for (const effect of [params].flat() as { type: string }[]) {
-            if (!NOUN_VERB.test(effect.type)) expect.fail(`${effect.type} is not noun.verb`);
-          }
-        }
-        ({ snapshot, actions } = step(machine, snapshot, next(snapshot)));
+        ({ snapshot } = step(machine, snapshot, next(snapshot)));
       }
     });
   });
@@ -77,8 +70,8 @@ describe("the rules for charts", () => {
   test("reject an action that is a function or has another name", () => {
     const a = { description: "A.", entry: () => {}, on: { GO: { actions: "beep" } } };
     expect(broken({ initial: "a", states: { a } })).toEqual([
-      "m a: actions are effect, hot or assign, not (inline function)",
-      "m a: actions are effect, hot or assign, not beep",
+      "m a: actions are noun.verb, hot or assign, not (inline function)",
+      "m a: actions are noun.verb, hot or assign, not beep",
     ]);
   });
 

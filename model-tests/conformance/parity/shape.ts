@@ -3,10 +3,11 @@
  * transitions are checked by src/common/charts/hot-table.ts whenever a chart is loaded.)
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { isEffect } from "../../../spec/chart-actions.ts";
 import { actionType, compileHotTable, pathOf } from "../../../src/common/charts/hot-table.ts";
 import { visit } from "./walk.ts";
 
-const ACTIONS = new Set(["effect", "hot", "xstate.assign"]);
+const NOUN_VERB = /^[a-z][A-Za-z0-9]*\.[a-z][A-Za-z0-9]*$/;
 const MAX_DESCRIPTION = 160;
 
 /** One sentence per violated rule with chart and state; empty for a valid chart. */
@@ -46,7 +47,8 @@ function checkActions(node: AnyStateNode, where: string, rule: Rule): void {
   const own = [...node.entry, ...node.exit].filter((action) => !isTimer(action));
   for (const action of [...own, ...transitions.flatMap((transition) => transition.actions)]) {
     const type = actionType(action);
-    rule(ACTIONS.has(type), where, `actions are effect, hot or assign, not ${type}`);
+    const isAllowed = isEffect(type) ? NOUN_VERB.test(type) : type === "hot" || type === "xstate.assign";
+    rule(isAllowed, where, `actions are noun.verb, hot or assign, not ${type}`);
   }
 }
 

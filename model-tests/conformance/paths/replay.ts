@@ -4,7 +4,7 @@
  * specified by hand in `Rig.expected`.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import type { Step } from "../../../src/common/charts/chart-step.ts";
+import { effectsIn, type Step } from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import { type PairGraph, pairOf, START } from "./pair-graph.ts";
 
@@ -119,11 +119,10 @@ export class Reference {
   }
 
   #take({ actions }: Step<AnyStateMachine>): void {
-    this.effects = [];
+    this.effects = effectsIn(actions);
     this.timers = [];
     for (const { type, params } of actions) {
-      if (type === "effect") this.effects.push(...([params].flat() as unknown as ChartEffect[]));
-      else if (type === "xstate.raise") {
+      if (type === "xstate.raise") {
         const { id, delay } = params as unknown as { id: string; delay: number | undefined };
         if (delay === undefined) continue;
         this.#armed.add(id);

@@ -1,7 +1,7 @@
 /** A production chart that is driven by recorded events. Provides the effects of each step and counts transitions. */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { charts } from "../../../spec/charts.ts";
-import { initialStep, type Step, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
+import { effectsIn, initialStep, type Step, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 
@@ -119,17 +119,14 @@ export class ChartReplay {
   }
 
   #perform({ actions }: Step<AnyStateMachine>): void {
-    const asked: AskedEffect[] = [];
     for (const { type, params } of actions) {
-      if (type === "effect") {
-        for (const effect of [params as unknown as AskedEffect | readonly AskedEffect[]].flat()) asked.push(effect);
-      } else if (type === "xstate.raise") {
+      if (type === "xstate.raise") {
         const { event, id, delay } = params as unknown as { event: EventObject; id: string; delay: number | undefined };
         if (delay !== undefined) this.#armed.set(id, event.type);
       } else if (type === "xstate.cancel") {
         this.#armed.delete((params as unknown as { sendId: string }).sendId);
       }
     }
-    this.asked = asked;
+    this.asked = effectsIn(actions);
   }
 }

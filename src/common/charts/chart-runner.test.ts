@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { assign, setup } from "xstate";
-import { chartActions } from "../../../spec/chart-actions.ts";
+import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import { ChartRunner, type EffectOf } from "./chart-runner.ts";
 
 type Door =
@@ -35,16 +35,16 @@ const doorMachine = setup({
           guard: "patient",
           actions: [
             assign({ rings: ({ context, event }) => context.rings + event.times }),
-            { type: "effect", params: ({ context }) => ({ type: "bell.ring" as const, times: context.rings }) },
+            { type: "bell.ring", params: ({ context }) => ({ times: context.rings }) },
           ],
         },
-        KNOCK: { actions: { type: "hot", params: { handler: "door.knock" } } },
+        KNOCK: hot("door.knock"),
       },
     },
     open: {
       description: "Light falls out.",
-      entry: { type: "effect", params: [{ type: "light.on" }, { type: "bell.ring", times: 1 }] },
-      exit: { type: "effect", params: { type: "light.off" } },
+      entry: ["light.on", { type: "bell.ring", params: { times: 1 } }],
+      exit: "light.off",
       after: { openMs: "shut" },
       on: { CLOSE: "shut", OPEN: { target: "open", reenter: true }, BREAK: "broken" },
     },

@@ -17,9 +17,9 @@ import type {
   SnapshotFrom,
   StateMachine,
 } from "xstate";
-import type { HotParams } from "../../../spec/chart-actions.ts";
+import { type HotParams, isEffect } from "../../../spec/chart-actions.ts";
 import { assert } from "../assert.ts";
-import { type ChartAction, initialStep, type Step, step } from "./chart-step.ts";
+import { type ChartAction, effectOf, initialStep, type Step, step } from "./chart-step.ts";
 import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
 import { type Configuration, compileHotTable, type HotTable } from "./hot-table.ts";
 
@@ -41,14 +41,15 @@ export interface ChartOptions<M extends AnyStateMachine, TEffect> {
   unexpected(state: string, event: string): void;
 }
 
-/** Type of the chart's `effect` actions, as declared in its `setup` (see spec/chart-actions.ts). */
-export type EffectOf<M extends AnyStateMachine> = Single<EffectParams<ActionsOf<M>>>;
+/** The chart's effects, as declared in its `setup` (see spec/chart-actions.ts). */
+export type EffectOf<M extends AnyStateMachine> = AsEffect<Exclude<ActionsOf<M>, { type: "hot" }>>;
 
 // biome-ignore format: one line per fact
 type ActionsOf<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer _D, infer _V,
   infer _T, infer _I, infer _O, infer _Em, infer _M, infer _S, infer _TM> ? TAction : never;
-type EffectParams<A> = A extends { type: "effect"; params: infer P } ? P : never;
-type Single<P> = P extends readonly (infer E)[] ? E : P;
+type AsEffect<Action> = Action extends { type: infer Type; params: infer Params }
+  ? { readonly type: Type } & (Params extends undefined ? unknown : Params)
+  : never;
 
 /** `Functions`: signature of the handlers by hot event. */
 export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Functions = object> {
@@ -194,12 +195,6 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   #perform(action: ChartAction): void {
     switch (action.type) {
-      case "effect": {
-        const effects = action.params as TEffect | readonly TEffect[];
-        if (isList(effects)) for (const effect of effects) this.#options.perform(effect);
-        else this.#options.perform(effects);
-        return;
-      }
       case "xstate.raise": {
         const { event, id, delay } = action.params as RaiseParams;
         // A raised event without a delay has already been processed within this step.
@@ -215,7 +210,8 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
         return;
       }
       default:
-        assert(false, `Chart ${this.#machine.id} uses an action besides effect, hot and assign: ${action.type}`);
+        assert(isEffect(action.type), "Of xstate's own actions, charts use only assign and timers.");
+        this.#options.perform(effectOf(action));
     }
   }
 
@@ -243,7 +239,3 @@ interface RaiseParams {
 }
 
 const NOT_STARTED: Configuration = { path: "", admitted: {}, active: new Set(), lists: () => false };
-
-function isList<T>(effects: T | readonly T[]): effects is readonly T[] {
-  return Array.isArray(effects);
-}

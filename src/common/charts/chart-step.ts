@@ -15,13 +15,24 @@ import {
   type SnapshotFrom,
   type Subscription,
 } from "xstate";
+import { isEffect } from "../../../spec/chart-actions.ts";
 
-/** The actions of a step, in order: `effect`, `hot`, and the built-in `xstate.raise` and `xstate.cancel`. */
+/** The actions of a step, in order: effects, `hot`, and the built-in `xstate.raise` and `xstate.cancel`. */
 export type ChartAction = ExecutableActionObject;
 
 export interface Step<M extends AnyStateMachine> {
   readonly snapshot: SnapshotFrom<M>;
   readonly actions: readonly ChartAction[];
+}
+
+/** The effect that an action asks for: its name and its params. */
+export function effectOf<TEffect>({ type, params }: ChartAction): TEffect {
+  return { type, ...(params as object | undefined) } as TEffect;
+}
+
+/** The effects among the actions of a step, in order. */
+export function effectsIn<TEffect>(actions: readonly ChartAction[]): TEffect[] {
+  return actions.filter(({ type }) => isEffect(type)).map(effectOf<TEffect>);
 }
 
 const NO_ACTIONS: readonly ChartAction[] = [];

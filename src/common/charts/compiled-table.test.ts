@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { setup } from "xstate";
-import { chartActions } from "../../../spec/chart-actions.ts";
+import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import { compileTable, UNEXPECTED } from "./compiled-table.ts";
 
 type Effect = { readonly type: "lamp.on" } | { readonly type: "lamp.off" } | { readonly type: "bell.ring" };
@@ -15,15 +15,15 @@ const lampMachine = setup({
     works: {
       description: "The bulb is fine.",
       initial: "dark",
-      entry: { type: "effect", params: { type: "bell.ring" } },
-      exit: { type: "effect", params: { type: "lamp.off" } },
+      entry: "bell.ring",
+      exit: "lamp.off",
       on: { BREAK: "broken" },
       states: {
         dark: { description: "Off.", on: { PRESS: "lit" } },
         lit: {
           description: "On.",
-          entry: { type: "effect", params: [{ type: "lamp.on" }, { type: "bell.ring" }] },
-          on: { PRESS: "dark", TOUCH: { actions: { type: "hot", params: { handler: "lamp.touch" } } } },
+          entry: ["lamp.on", "bell.ring"],
+          on: { PRESS: "dark", TOUCH: hot("lamp.touch") },
         },
       },
     },
@@ -76,7 +76,7 @@ describe("compileTable", () => {
     refuse(plain.createMachine({ type: "parallel", states: { a: {}, b: {} } })).toThrow("parallel");
     const computed = setup({ actions: chartActions<Effect>() }).createMachine({
       initial: "a",
-      states: { a: { entry: { type: "effect", params: () => ({ type: "lamp.on" as const }) } } },
+      states: { a: { entry: { type: "lamp.on", params: () => undefined } } },
     });
     refuse(computed).toThrow("plain data");
   });

@@ -6,7 +6,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from "xstate";
 import { assert } from "../assert.ts";
 import type { EffectOf } from "./chart-runner.ts";
-import { type ChartAction, initialStep, step } from "./chart-step.ts";
+import { effectsIn, initialStep, step } from "./chart-step.ts";
 import { functionsIn } from "./hot-handlers.ts";
 import { actionType, type Configuration, compileHotTable, pathOf } from "./hot-table.ts";
 
@@ -121,10 +121,6 @@ export function compileTable<M extends AnyStateMachine>(machine: M, { runsTimers
   return new CompiledTable(machine, runsTimers);
 }
 
-function effectsIn<TEffect>(actions: readonly ChartAction[]): readonly TEffect[] {
-  return actions.flatMap((action) => (action.type === "effect" ? (action.params as TEffect | TEffect[]) : []));
-}
-
 /** The snapshot of a chart in the given leaf state. */
 function restingIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
   const keys = path.split(".");
@@ -157,7 +153,7 @@ function checkCompilable(machine: AnyStateMachine): void {
       const { params, id, sendId } = action as { params?: unknown; id?: string; sendId?: string };
       if (node.after.some(({ eventType }) => eventType === (id ?? sendId))) continue;
       assert(typeof params !== "function", `${where}: only effects that are plain data are compiled.`);
-      assert(["effect", "hot"].includes(actionType(action)), `${where}: ${actionType(action)} is not compiled.`);
+      assert(typeof action !== "function", `${where}: ${actionType(action)} is not compiled.`);
     }
   });
 }

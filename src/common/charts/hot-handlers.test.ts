@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { setup } from "xstate";
-import { chartActions, type HotIn } from "../../../spec/chart-actions.ts";
+import { chartActions, type HotIn, hot } from "../../../spec/chart-actions.ts";
 import { compileTable } from "./compiled-table.ts";
 import type { HandlersOf } from "./hot-handlers.ts";
 
@@ -14,8 +14,8 @@ const lampSetup = setup({
 const life = lampSetup.createStateConfig({
   initial: "dark",
   states: {
-    dark: { on: { PRESS: "lit", TOUCH: { actions: { type: "hot", params: { handler: "lamp.wake" } } } } },
-    lit: { on: { PRESS: "dark", TOUCH: { actions: { type: "hot", params: { handler: "lamp.dim" } } } } },
+    dark: { on: { PRESS: "lit", TOUCH: hot("lamp.wake") } },
+    lit: { on: { PRESS: "dark", TOUCH: hot("lamp.dim") } },
   },
 });
 const lamp = lampSetup.createMachine({ id: "lamp", ...life });

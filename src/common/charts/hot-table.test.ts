@@ -86,7 +86,7 @@ describe("charts that are rejected", () => {
 
   test("another action besides the hot one", () => {
     const { actions } = hot("x");
-    refuse({ a: { on: { X: { actions: [actions, { type: "effect", params: {} }] } } } }).toThrow("only action");
+    refuse({ a: { on: { X: { actions: [actions, "bell.ring"] } } } }).toThrow("only action");
   });
 
   test("a computed handler name", () => {
@@ -113,7 +113,7 @@ describe("charts that are rejected", () => {
     const machine = createMachine({
       id: "m",
       type: "parallel",
-      states: { l: region({ X: hot("x") }), r: region({ X: { actions: { type: "effect" } } }) },
+      states: { l: region({ X: hot("x") }), r: region({ X: { actions: "bell.ring" } }) },
     });
     expect(() => compileHotTable(machine)).toThrow("(in l.i, in r.i)");
   });
