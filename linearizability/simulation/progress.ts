@@ -2,6 +2,8 @@
  * The last phase of a simulated run: a quorum is healed, while a fault stays on the other servers for good. The quorum
  * must then take writes.
  */
+
+import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { Machine } from "../cluster/testbed.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
@@ -41,7 +43,7 @@ export function whoWaits({ servers }: SimulatedCluster): string {
     if (server === null) return `server ${id} is down`;
     const { state, description, context } = server.member.peer;
     const leader = context.leader === null ? "" : ` (leader ${context.leader})`;
-    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${state.endsWith(".broadcast") ? "" : `: ${description}`}`;
+    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description}`}`;
   });
   return `\n${lines.map((line) => `    ${line}`).join("\n")}`;
 }

@@ -295,7 +295,9 @@ class Simulation {
   async #awaitInitLimit(): Promise<void> {
     const { tickTimeMs, syncLimitTicks } = this.#schedule;
     const isWaiting = ({ process }: SimulatedMachine) =>
-      ["leading.discovery", "leading.synchronization"].some((state) => process.server?.member.peer.matches(state));
+      (["leading.discovery", "leading.synchronization"] as const).some((state) =>
+        process.server?.member.peer.matches(state),
+      );
     const untilMs = this.#time.nowMs() + 2 * syncLimitTicks * tickTimeMs;
     while (this.#cluster.servers.some(isWaiting) && this.#time.nowMs() < untilMs) await this.#time.sleep(100);
   }

@@ -1,6 +1,7 @@
 /** The testbed of the simulator: production's servers and clients with simulated time, network and disks. */
 
 import { machineOf } from "../../model-tests/conformance/traces/life.ts";
+import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { ClientWorld } from "../../src/client/io.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
@@ -195,10 +196,11 @@ export class SimulatedCluster implements Testbed {
 
   #recordRole({ id }: Machine, { member }: Server, before: string, state: string): void {
     const { recorder } = this.#options;
-    const [role, phase] = state.split(".");
-    if (phase === "broadcast")
-      recorder.server({ server: id, state: role as Role, epoch: member.peer.context.newEpoch });
-    else if (before.endsWith(".broadcast")) recorder.server({ server: id, state: "looking" });
+    const role = (["leading", "following", "observing"] as const).find((it) =>
+      peerStates.matches(state, `${it}.broadcast`),
+    );
+    if (role !== undefined) recorder.server({ server: id, state: role, epoch: member.peer.context.newEpoch });
+    else if (peerStates.hasTag(before, "established")) recorder.server({ server: id, state: "looking" });
   }
 
   async #until<T>(what: string, ask: () => T | undefined, timeoutMs: number): Promise<T> {

@@ -16,6 +16,7 @@ import type {
   StateValue,
 } from "xstate";
 import { isEffect } from "../../spec/chart-actions.ts";
+import type { LeavesOf, StateOf, TagOf } from "../../spec/chart-states.ts";
 import type { EffectOf } from "../../src/common/charts/chart-runner.ts";
 import {
   type ChartAction,
@@ -105,13 +106,17 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   }
 
   /** "following.discovery.connecting" */
-  path(id: number): string {
-    return this.#configuration(id).path;
+  path(id: number): LeavesOf<M> {
+    return this.#configuration(id).path as LeavesOf<M>;
   }
 
   /** Whether the state with this dotted path is active, as a leaf or as an ancestor of one. */
-  matches(id: number, path: string): boolean {
+  matches(id: number, path: StateOf<M>): boolean {
     return this.#configuration(id).active.has(path);
+  }
+
+  hasTag(id: number, tag: TagOf<M>): boolean {
+    return this.#configuration(id).tags.has(tag);
   }
 
   /** Names of the hot handlers in the state, by event. */

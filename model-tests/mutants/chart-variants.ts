@@ -3,6 +3,7 @@
  */
 
 import { type AnyStateMachine, createMachine } from "xstate";
+import type { StateOf } from "../../spec/chart-states.ts";
 import { assert } from "../../src/common/assert.ts";
 
 /** A node of a chart's configuration, with the fields that variants change. */
@@ -15,13 +16,15 @@ export interface ChartNode {
   [key: string]: unknown;
 }
 
+type Change = (node: ChartNode) => void;
+
 /** `change` receives the node at a dotted path; "" is the root. */
 export function changed<M extends AnyStateMachine>(
   machine: M,
-  changes: Readonly<Record<string, (node: ChartNode) => void>>,
+  changes: { readonly [Path in StateOf<NoInfer<M>> | ""]?: Change },
 ): M {
   const config = copy(machine.config) as ChartNode;
-  for (const [path, change] of Object.entries(changes)) change(nodeAt(config, path));
+  for (const [path, change] of Object.entries(changes as Record<string, Change>)) change(nodeAt(config, path));
   return createMachine(config as never, machine.implementations as never) as unknown as M;
 }
 
@@ -29,9 +32,6 @@ export function changed<M extends AnyStateMachine>(
 export function withGuards<M extends AnyStateMachine>(machine: M, guards: Readonly<Record<string, () => boolean>>): M {
   return machine.provide({ guards } as never) as M;
 }
-
-/** Only in `following`, since the models have no observers. */
-export const inSync = (state: string): string => `following.synchronization.${state}`;
 
 function nodeAt(config: ChartNode, path: string): ChartNode {
   let node = config;

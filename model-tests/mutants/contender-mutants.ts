@@ -1,8 +1,10 @@
 /** The chart of a contender, each time without one of its rules. */
+
+import type { StateOf } from "../../spec/chart-states.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
 import type { Mutant } from "../checker/check.ts";
 import { CALLER_IS_ANSWERED, CLEANS_UP, CONTENDER_BOUNDS, contenderModel } from "../models/contender-model.ts";
-import { changed, withGuards } from "./chart-variants.ts";
+import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
 
 type Machine = typeof contenderMachine;
 
@@ -11,10 +13,10 @@ const ONE_PLACE = "R2 OnePlace";
 const ORPHAN = "R3 NoOrphan";
 const NEEDLESS = "R4 NoNeedlessLoss";
 
-const set = (state: string, fields: object): Machine =>
-  changed(contenderMachine, { [state]: (node) => Object.assign(node, fields) });
-const on = (state: string, events: object): Machine =>
-  changed(contenderMachine, { [state]: (node) => Object.assign(node.on ?? {}, events) });
+const set = (state: StateOf<typeof contenderMachine> | "", fields: object): Machine =>
+  changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) });
+const on = (state: StateOf<typeof contenderMachine> | "", events: object): Machine =>
+  changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events) });
 const lease = (ticks: (ageTicks: number) => number): Machine =>
   contenderMachine.provide({ delays: { lease: ({ context }) => Math.max(0, ticks(context.ageMs)) } });
 const stops = { type: "holder.stop", params: { reason: "lease" } };

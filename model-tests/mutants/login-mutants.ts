@@ -2,6 +2,7 @@
 
 import { not } from "xstate";
 import { hot } from "../../spec/chart-actions.ts";
+import type { StateOf } from "../../spec/chart-states.ts";
 import { loginMachine } from "../../spec/ensemble/login.machine.ts";
 import type { LoginEnd } from "../../spec/invariants/login.invariants.ts";
 import { QUORUM_LOGIN } from "../../src/common/protocol/digest-md5.ts";
@@ -14,7 +15,7 @@ import {
   loginModel,
   MEMBERS_GET_THROUGH,
 } from "../models/login/login-model.ts";
-import { changed, withGuards } from "./chart-variants.ts";
+import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
 
 const SENT = "A1 NothingSentBeforeProof";
 const BELIEVED = "A2 NothingBelievedBeforeProof";
@@ -27,11 +28,11 @@ interface Variant extends Pick<Mutant, "name" | "story" | "killer" | "depth"> {
 
 const opens = { target: "#login.open", actions: "connection.announce" };
 const guard = (name: string, value: boolean) => ({ machine: withGuards(loginMachine, { [name]: () => value }) });
-const replaced = (state: string, fields: object) => ({
-  machine: changed(loginMachine, { [state]: (node) => Object.assign(node, fields) }),
+const replaced = (state: StateOf<typeof loginMachine> | "", fields: object) => ({
+  machine: changed(loginMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) }),
 });
-const on = (state: string, events: object) => ({
-  machine: changed(loginMachine, { [state]: (node) => Object.assign(node.on ?? {}, events) }),
+const on = (state: StateOf<typeof loginMachine> | "", events: object) => ({
+  machine: changed(loginMachine, { [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events) }),
 });
 const sameNonceAt = (end: LoginEnd["side"]): Partial<LoginRules> => ({
   cryptography: (side, connection) => PRODUCTION_LOGIN.cryptography(side, side === end ? 0 : connection),

@@ -10,7 +10,7 @@ import type { Recovered } from "../models/zab/server/model-disk.ts";
 import { LearnerLink } from "../models/zab/server/model-links.ts";
 import { ModelState } from "../models/zab/server/model-state.ts";
 import { type DownPacket, entryOf } from "../models/zab/server/values.ts";
-import { type ChartNode, changed, inSync } from "./chart-variants.ts";
+import { type ChartNode, changed } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
 const onNewLeader = (target: string) => ({ guard: "wantedEpoch", target });
@@ -26,7 +26,7 @@ function retarget(node: ChartNode, event: string, target: string): void {
 
 /** M01: txns received with DIFF are logged only after UPTODATE. */
 const loggedAfterUpToDate = changed(peerMachine, {
-  [inSync("receivingHistory")]: (node) => {
+  "following.synchronization.receivingHistory": (node) => {
     node.on = { ...node.on, NEWLEADER: onNewLeader("persistingCurrentEpoch") };
   },
 });
@@ -48,20 +48,22 @@ class HastyHistory extends LearnerHistory {
 
 /** M03: writes currentEpoch before the history. */
 const epochBeforeHistory = changed(peerMachine, {
-  [inSync("receivingHistory")]: (node) => {
+  "following.synchronization.receivingHistory": (node) => {
     node.on = { ...node.on, NEWLEADER: onNewLeader("persistingCurrentEpoch") };
   },
-  [inSync("persistingCurrentEpoch")]: (node) => {
+  "following.synchronization.persistingCurrentEpoch": (node) => {
     const { CURRENT_EPOCH_WRITTEN, ...live } = node.on ?? {};
     const { guard, actions } = CURRENT_EPOCH_WRITTEN as { guard: string; actions: [unknown, unknown] };
     node.on = { ...live, CURRENT_EPOCH_WRITTEN: { guard, target: "loggingHistory", actions: [actions[0]] } };
   },
-  [inSync("loggingHistory")]: (node) => {
+  "following.synchronization.loggingHistory": (node) => {
     node.on = { ...node.on, HISTORY_LOGGED: { target: "awaitingUpToDate", actions: newLeaderAck } };
   },
   // The other paths to loggingHistory pass currentEpoch too.
-  [inSync("truncatingThenLogging")]: (node) => retarget(node, "LOG_TRUNCATED", "persistingCurrentEpoch"),
-  [inSync("persistingSnapshotThenLogging")]: (node) => retarget(node, "SNAPSHOT_TAKEN", "persistingCurrentEpoch"),
+  "following.synchronization.truncatingThenLogging": (node) =>
+    retarget(node, "LOG_TRUNCATED", "persistingCurrentEpoch"),
+  "following.synchronization.persistingSnapshotThenLogging": (node) =>
+    retarget(node, "SNAPSHOT_TAKEN", "persistingCurrentEpoch"),
 });
 
 /** M04: txns are logged and acknowledged, but not applied. */
@@ -140,10 +142,10 @@ class AheadOfDisk extends ModelState {
 
 /** M12: a leader's snapshot is only kept in memory and never written to disk. */
 const snapshotInMemory = changed(peerMachine, {
-  [inSync("receivingSnapshot")]: (node) => {
+  "following.synchronization.receivingSnapshot": (node) => {
     node.on = { SNAPSHOT_RECEIVED: "persistingSnapshot" };
   },
-  [inSync("persistingSnapshot")]: (node) => {
+  "following.synchronization.persistingSnapshot": (node) => {
     node.entry = (node.entry as unknown[]).slice(0, 1);
     node.on = { ...node.on, NEWLEADER: onNewLeader("loggingHistory") };
   },

@@ -1,5 +1,6 @@
 /** What has a picture of its own: each role of the peer chart, and each chart as a whole. */
 import { type Chart, charts } from "../../spec/charts.ts";
+import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
 import { type DrawnChart, type DrawnEdge, type DrawnState, drawnChart } from "./chart-model.ts";
 import { closing, merged, statesIn } from "./figures.ts";
 
@@ -16,7 +17,7 @@ const ROLES = [
   ["leader", "leading", "How an elected server establishes its epoch, and when it gives up."],
   ["follower", "following", "How a voter gets from an election to serving."],
   ["observer", "observing", "How a server without a vote gets from an election to serving."],
-] as const;
+] as const satisfies readonly (readonly [string, PeerStateName, string])[];
 
 const peer = charts.find(({ machine }) => machine.id === "peer") as Chart;
 

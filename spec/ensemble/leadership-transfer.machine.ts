@@ -70,7 +70,12 @@ export type TransferEffect =
   | { readonly type: "server.stop" };
 
 const transferSetup = setup({
-  types: { context: {} as TransferContext, events: {} as TransferEvent, input: {} as TransferInput },
+  types: {
+    context: {} as TransferContext,
+    events: {} as TransferEvent,
+    input: {} as TransferInput,
+    tags: {} as "underWay",
+  },
   actions: chartActions<TransferEffect>(),
   guards: {
     objected: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
@@ -117,6 +122,7 @@ const transfer = transferSetup.createStateConfig({
     paused: {
       id: "paused",
       description: "This server still leads, but new requests wait. If the transfer fails, the epoch continues.",
+      tags: "underWay",
       entry: "requests.pause",
       initial: "replicating",
       on: { LEADERSHIP_LOST: refuse(() => "this server has lost the leadership meanwhile") },
@@ -180,6 +186,7 @@ const transfer = transferSetup.createStateConfig({
     steppedDown: {
       id: "steppedDown",
       description: "This server leads no longer. The requests that waited will be submitted to the next leader.",
+      tags: "underWay",
       entry: "leader.stepDown",
       initial: "settling",
       states: {

@@ -6,6 +6,7 @@
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
+import type { StateOf } from "../chart-states.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { counterOf, epochOf, makeZxid } from "../vocabulary.ts";
@@ -63,6 +64,8 @@ const handlerSetup = setup({
     context: {} as LearnerHandlerContext,
     events: {} as LearnerHandlerEvent,
     input: {} as LearnerHandlerInput,
+    /** In the handshake a learner sends two packets. It is pinged once it has been sent its history. */
+    tags: {} as "handshake" | "pinged",
   },
   actions: chartActions<LearnerHandlerEffect>(),
   guards: {
@@ -94,6 +97,7 @@ const life = handlerSetup.createStateConfig({
   states: {
     awaitingInfo: {
       description: "The connection is open; the learner has not identified itself yet.",
+      tags: "handshake",
       after: { initLimit: "closed" },
       on: {
         FOLLOWERINFO: {
@@ -114,11 +118,13 @@ const life = handlerSetup.createStateConfig({
     },
     awaitingEpoch: {
       description: "The learner's acceptedEpoch is known. Those of a quorum determine the new epoch.",
+      tags: "handshake",
       meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
       always: { guard: "epochKnown", target: "awaitingAckEpoch" },
     },
     awaitingAckEpoch: {
       description: "LEADERINFO is sent. The learner stores the new epoch and then sends its last zxid.",
+      tags: "handshake",
       meta: inZab("steps ℓ.1.1 and ℓ.3.3", "LearnerHandler.run"),
       entry: [
         handlerSetup.assign({ epoch: ({ context }) => context.epochAnnounced }),
@@ -144,6 +150,7 @@ const life = handlerSetup.createStateConfig({
     awaitingSynchronization: {
       description:
         "Waiting until a quorum has accepted the epoch. Then the leader's history is the epoch's initial history.",
+      tags: "handshake",
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
       always: { guard: "synchronizing", target: "sendingHistory" },
     },
@@ -164,6 +171,7 @@ const life = handlerSetup.createStateConfig({
     },
     awaitingNewLeaderAck: {
       description: "The learner stores the history and then currentEpoch.",
+      tags: "pinged",
       meta: inZab("step ℓ.2.2", "Leader.waitForNewLeaderAck"),
       on: {
         ACK: [
@@ -182,6 +190,7 @@ const life = handlerSetup.createStateConfig({
     },
     awaitingStart: {
       description: "The learner is synchronized. UPTODATE is sent when the leader is established.",
+      tags: "pinged",
       meta: inZab("steps ℓ.2.2 and ℓ.3.4", "LearnerHandler.run"),
       always: {
         guard: "serving",
@@ -196,6 +205,7 @@ const life = handlerSetup.createStateConfig({
     },
     streaming: {
       description: "Broadcast: the leader sends proposals and commits; the learner sends acks, requests and pings.",
+      tags: "pinged",
       meta: inZab("phase 3", "LearnerHandler.run"),
       entry: "caughtUp.tell",
       on: {
@@ -223,3 +233,4 @@ export const learnerHandlerMachine = handlerSetup.createMachine({
 });
 
 export type LearnerHandlerHot = HotIn<typeof life>;
+export type LearnerHandlerStateName = StateOf<typeof learnerHandlerMachine>;

@@ -14,6 +14,7 @@ const toSettling = "#peer.settling";
 export const leading = peerSetup.createStateConfig({
   description: "This server won the election and establishes a new epoch.",
   meta: inZab("the leader's steps", "Leader.lead"),
+  tags: "hasRole",
   initial: "discovery",
   entry: [peerSetup.assign({ newEpoch: ({ context }) => (context.acceptedEpoch + 1) as Epoch }), "learners.listen"],
   exit: "learners.close",
@@ -56,6 +57,7 @@ export const leading = peerSetup.createStateConfig({
         awaitingEpochAcks: {
           description:
             "Waiting until a quorum, with this server, has stored the epoch and sent its last zxids. None may have a more recent history.",
+          tags: "epochAnnounced",
           meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
           entry: [
             { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
@@ -88,6 +90,7 @@ export const leading = peerSetup.createStateConfig({
     synchronization: {
       description:
         "Zab phase 2: waiting until a quorum, with this server, has stored the epoch and its initial history, which is the leader's.",
+      tags: ["epochAnnounced", "epochAccepted"],
       meta: inZab("steps ℓ.2.1 and ℓ.2.2", "Leader.waitForNewLeaderAck"),
       entry: [
         { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
@@ -112,6 +115,7 @@ export const leading = peerSetup.createStateConfig({
     broadcast: {
       description:
         "Zab phase 3: the leader is established. It orders writes and commits them once a quorum has logged them.",
+      tags: ["epochAnnounced", "epochAccepted", "established", "serving"],
       meta: inZab("steps ℓ.3.1 and ℓ.3.2", "Leader.propose, Leader.processAck"),
       entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
       exit: {

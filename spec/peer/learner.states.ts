@@ -32,6 +32,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
     states: {
       connecting: {
         description: "Connecting to the leader's quorum port. The leader may not listen yet.",
+        tags: ["unconnected", "dialing", "unanswered"],
         meta: inZab("step f.1.1", "Learner.connectToLeader"),
         entry: { type: "leader.connect", params: ({ context }) => ({ leader: context.leader ?? context.self }) },
         on: {
@@ -51,10 +52,12 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
       },
       retrying: {
         description: "A short delay before the next attempt.",
+        tags: ["unconnected", "unanswered"],
         after: { connectRetry: "connecting" },
       },
       awaitingLeaderInfo: {
         description: "The leader waits for a quorum before it sends the new epoch.",
+        tags: "unanswered",
         meta: inZab("step f.1.2", "Learner.registerWithLeader"),
         on: {
           LEADERINFO: [
@@ -270,6 +273,7 @@ function broadcast(kind: "participant" | "observer") {
     description:
       "Zab phase 3: clients are served. Proposals are logged and acknowledged, commits are applied in order.",
     meta: inZab("steps f.3.2 and f.3.3", "Follower.processPacket, Observer.processPacket"),
+    tags: ["established", "serving"],
     entry: { type: "learner.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
     exit: "learner.close",
     on: {
@@ -294,6 +298,7 @@ const endings = {
 export const following = peerSetup.createStateConfig({
   description: "This server follows the elected leader.",
   meta: inZab("the follower's steps", "Follower.followLeader"),
+  tags: "hasRole",
   initial: "discovery",
   exit: "leader.disconnect",
   on: endings,
@@ -307,6 +312,7 @@ export const following = peerSetup.createStateConfig({
 export const observing = peerSetup.createStateConfig({
   description: "This server has no vote. It serves reads and forwards writes.",
   meta: { origin: "Not in the Zab paper; Observer.observeLeader" },
+  tags: "hasRole",
   initial: "discovery",
   exit: "leader.disconnect",
   on: endings,

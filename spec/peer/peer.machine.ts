@@ -10,6 +10,7 @@
 
 import { assign } from "xstate";
 import { type HotIn, hot } from "../chart-actions.ts";
+import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import { forgetRole, initialContext, peerSetup, standing } from "./setup.ts";
@@ -51,6 +52,7 @@ const life = peerSetup.createStateConfig({
     },
     standalone: {
       description: "The only server: a txn is committed as soon as it is in its log.",
+      tags: "serving",
       entry: "standalone.open",
       exit: "standalone.close",
       on: {
@@ -152,6 +154,9 @@ export const peerMachine = peerSetup.createMachine({
   context: ({ input }) => initialContext(input),
   ...life,
 });
+
+export type PeerStateName = StateOf<typeof peerMachine>;
+export const peerStates = statesOf(peerMachine);
 
 /** Hot events of the chart, with the names of their handlers. */
 export type PeerHot = HotIn<typeof life>;

@@ -183,11 +183,30 @@ type EpochAcked = Extract<PeerEvent, { type: "EPOCH_ACKED" }>;
 const isNewPromise = (event: PeerEvent): event is EpochAcked =>
   event.type === "EPOCH_ACKED" && event.currentEpoch !== -1 && event.lastZxid !== NO_ZXID;
 
+type PeerTag =
+  /** The server leads, follows or observes, in any phase. */
+  | "hasRole"
+  /** A learner has no connection to its leader yet. */
+  | "unconnected"
+  /** A learner's attempt to connect is under way. */
+  | "dialing"
+  /** A learner has had no packet from its leader yet. */
+  | "unanswered"
+  /** A leader has chosen its epoch. */
+  | "epochAnnounced"
+  /** A quorum has accepted the leader's epoch. */
+  | "epochAccepted"
+  /** The server is in the broadcast phase of an epoch. */
+  | "established"
+  /** Clients can read and write. */
+  | "serving";
+
 export const peerSetup = setup({
   types: {
     context: {} as PeerContext,
     events: {} as PeerEvent,
     input: {} as PeerInput,
+    tags: {} as PeerTag,
   },
   actions: chartActions<PeerEffect>(),
   guards: {

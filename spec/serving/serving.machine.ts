@@ -48,7 +48,12 @@ export type ServingEffect =
 const NEWCOMERS_WAIT_MS = 250;
 
 const servingSetup = setup({
-  types: { context: {} as ServingContext, events: {} as ServingEvent, input: {} as ServingInput },
+  types: {
+    context: {} as ServingContext,
+    events: {} as ServingEvent,
+    input: {} as ServingInput,
+    tags: {} as "holdsOutput" | "newcomersWait",
+  },
   actions: chartActions<ServingEffect>(),
   guards: {
     readOnly: ({ event }) => event.type === "ROLE_STARTED" && event.mode === "read-only",
@@ -76,7 +81,11 @@ const open = [
 const newcomers = servingSetup.createStateConfig({
   initial: "waiting",
   states: {
-    waiting: { description: "New clients wait for the next role.", after: { newcomersWait: "refused" } },
+    waiting: {
+      description: "New clients wait for the next role.",
+      tags: "newcomersWait",
+      after: { newcomersWait: "refused" },
+    },
     refused: { description: "New clients are disconnected, and try other servers.", entry: "newcomers.drop" },
   },
 });
@@ -134,6 +143,7 @@ const life = servingSetup.createStateConfig({
             flowing: { description: "The tree has only committed txns.", on: { TXN_APPLIED: "held" } },
             held: {
               description: "The tree catches up with txns that may still be truncated, so clients are sent nothing.",
+              tags: "holdsOutput",
               on: applied,
             },
           },

@@ -27,7 +27,7 @@ export type SuspicionEffect =
   | { readonly type: "recovery.report" };
 
 const suspicionSetup = setup({
-  types: { events: {} as SuspicionEvent },
+  types: { events: {} as SuspicionEvent, tags: {} as "doubtsLeader" },
   actions: chartActions<SuspicionEffect>(),
 });
 
@@ -83,10 +83,12 @@ const leader = suspicionSetup.createStateConfig({
     },
     doubting: {
       description: "The leader fails this server, which keeps its role: its own link may be the problem.",
+      tags: "doubtsLeader",
       on: { LEADER_DESERTED: "deserting", LEADER_MISSED: {} },
     },
     deserting: {
       description: "A quorum misses the leader. It gets one more beat, since all links may just have come back.",
+      tags: "doubtsLeader",
       on: { LEADER_DESERTED: { target: "leaderless", actions: about("role.end") }, LEADER_MISSED: "doubting" },
     },
     constrained: {

@@ -9,6 +9,7 @@ import {
 } from "../../spec/ensemble/leadership-transfer.machine.ts";
 import { canLead, isQuorum, isVoter } from "../../spec/quorum.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
+import { required } from "../common/assert.ts";
 import type { Charts, RunningChart } from "../common/charts/chart-runners.ts";
 import type { Environment, Reporter } from "../common/io/environment.ts";
 import type { Effects } from "../common/io/inputs-and-effects.ts";
@@ -22,7 +23,7 @@ import type { ClientService } from "./requests/client-service.ts";
 
 export interface LeadershipTransferOptions {
   readonly config: ServerConfig;
-  readonly member: EnsembleMember;
+  readonly member: Pick<EnsembleMember, "peer" | "quorum" | "leaderRole" | "ports" | "reaches" | "forgetAnswerTo">;
   readonly service: ClientService;
   readonly charts: Charts;
   readonly environment: Environment;
@@ -57,7 +58,7 @@ export class LeadershipTransfer {
   }
 
   get isUnderWay(): boolean {
-    return this.chart.matches(PAUSED) || this.chart.matches(STEPPED_DOWN);
+    return this.chart.hasTag("underWay");
   }
 
   order(successor: ServerId): void {
@@ -97,7 +98,7 @@ export class LeadershipTransfer {
     if (chart.matches(`${STEPPED_DOWN}.settling`) && !peer.matches("settling")) return { type: "ELECTION_BEGUN" };
     if (chart.matches(`${STEPPED_DOWN}.electing`) || chart.matches(`${STOPPING}.awaitingLeader`)) {
       const { leader } = peer.context;
-      if (leader !== null && peer.state.endsWith(".broadcast")) return { type: "LEADER_FOUND", leader };
+      if (leader !== null && peer.hasTag("established")) return { type: "LEADER_FOUND", leader };
     }
     if (!isStopping) return null;
     if (!isQuorum(quorum, (id) => id === config.serverId || member.reaches(id))) return { type: "QUORUM_UNREACHABLE" };
@@ -108,9 +109,13 @@ export class LeadershipTransfer {
     return null;
   }
 
+  get #pause() {
+    return required(this.#paused, "Requests are paused while the chart says so.");
+  }
+
   #factWhilePaused(): TransferEvent | null {
     const { member } = this.#options;
-    const { leader, follower, last } = this.#paused!;
+    const { leader, follower, last } = this.#pause;
     const { broadcast } = leader;
     if (broadcast === null) return { type: "LEADERSHIP_LOST" };
     const connected = member.reaches(follower.sid);
@@ -121,7 +126,7 @@ export class LeadershipTransfer {
       if (broadcast.outstandingCount > 0) return null;
       return { type: broadcast.exhausted ? "COUNTER_EXHAUSTED" : "ALL_COMMITTED" };
     }
-    if (follower.highestAck < last!.zxid) return null;
+    if (follower.highestAck < required(last, "The successor has been sent the last txn.").zxid) return null;
     return { type: "SUCCESSOR_ACKED", dispensable: leader.isFollowedBy(member.quorum, follower.sid), connected };
   }
 
@@ -129,24 +134,29 @@ export class LeadershipTransfer {
     const { member, report, effects, stop } = this.#options;
     const { refusal } = this.chart.context;
     const successor = this.chart.context.successor as ServerId;
-    const paused = this.#paused!;
     switch (effect.type) {
       case "requests.pause": {
-        const leader = member.leaderRole!;
-        this.#paused = { leader, follower: leader.follower(successor)! };
-        return leader.primary?.pause();
+        const leader = required(member.leaderRole, "Only a leader begins a transfer.");
+        this.#paused = { leader, follower: required(leader.follower(successor), "The successor follows.") };
+        return leader.serving.pause();
       }
-      case "lastTxn.send":
-        paused.last = paused.leader.primary!.emptyProposal();
-        return paused.follower.send(PacketType.PROPOSAL, paused.last.zxid, paused.last.entry);
+      case "lastTxn.send": {
+        const last = this.#pause.leader.serving.emptyProposal();
+        this.#pause.last = last;
+        return this.#pause.follower.send(PacketType.PROPOSAL, last.zxid, last.entry);
+      }
       case "successor.disconnect":
         // If the successor heard that this server leads, it would try to follow it again.
         member.forgetAnswerTo(successor);
-        return paused.follower.closed("it is to become the leader");
-      case "requests.resume":
+        return this.#pause.follower.closed("it is to become the leader");
+      case "requests.resume": {
+        const { leader, follower, last } = this.#pause;
         this.#paused = null;
-        if (paused.last !== undefined) paused.leader.broadcast?.propose(paused.last, paused.follower);
-        return paused.leader.primary?.resume();
+        // The transfer may have failed because the role has ended.
+        if (leader.primary === null) return;
+        if (last !== undefined) leader.primary.broadcast.propose(last, follower);
+        return leader.primary.resume();
+      }
       case "refusal.report":
         // Not a warning: all servers may be stopping, and an operator who ordered it gets the reason as the answer.
         return report({

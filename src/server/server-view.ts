@@ -18,6 +18,7 @@ import { Authentication } from "./auth/authentication.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
+import type { PeerChart } from "./replication/peer-chart.ts";
 import type { ClientService } from "./requests/client-service.ts";
 import type { ClientConnection } from "./requests/connection/client-connection.ts";
 import type { Database } from "./tree/database.ts";
@@ -79,12 +80,12 @@ function viewOf(
     counters,
     host,
     mode: () => servingMode(server),
-    peerState: () => peerState(peer.state),
+    peerState: () => peerState(peer),
     diskIsFull: () => server.storage.diskIsFull,
     damage: () => server.storage.damage,
     suspicion: () => {
       const { chart, isDiskStalled, withoutHistory } = member.suspicion;
-      const doubtsLeader = chart.matches("leader.doubting") || chart.matches("leader.deserting");
+      const doubtsLeader = chart.hasTag("doubtsLeader");
       return { isDiskStalled, doubtsLeader, withoutHistory, isConstrained: chart.matches("leader.constrained") };
     },
     charts: () => [
@@ -167,9 +168,11 @@ function servingMode(server: Server): ServingMode | null {
 }
 
 /** QuorumPeer's `leading - broadcast`; LOOKING has no phases. */
-function peerState(path: string): string {
-  const [role, phase] = path.split(".");
-  return phase === undefined || role === "looking" ? (role ?? "") : `${role} - ${phase}`;
+function peerState(peer: PeerChart): string {
+  for (const role of ["leading", "following", "observing"] as const)
+    for (const phase of ["discovery", "synchronization", "broadcast"] as const)
+      if (peer.matches(`${role}.${phase}`)) return `${role} - ${phase}`;
+  return peer.matches("looking") ? "looking" : peer.state;
 }
 
 function sessionsView(server: Server): SessionsView {

@@ -6,6 +6,7 @@
  * LOG_APPENDED or ACK → commit → tree, watches, reply.
  */
 
+import { peerStates } from "../../spec/peer/peer.machine.ts";
 import { isQuorum } from "../../spec/quorum.ts";
 import { assert } from "../common/assert.ts";
 import { ChartRunners } from "../common/charts/chart-runners.ts";
@@ -13,6 +14,7 @@ import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Report, Reporter } from "../common/io/environment.ts";
 import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../common/io/inputs-and-effects.ts";
+import { Timers } from "../common/io/timers.ts";
 import { ServerCounters } from "../common/telemetry/counters.ts";
 import { MessageLog } from "../common/telemetry/message-log.ts";
 import { StepClock } from "../common/telemetry/step-clock.ts";
@@ -30,8 +32,7 @@ import type { ConfigurationHistory } from "./replication/membership/ensemble-mem
 import { Replica } from "./replication/replica.ts";
 import { beatMsOf } from "./replication/suspicion/suspicion.ts";
 import { Audit, type AuditEvent } from "./requests/audit.ts";
-import { ClientService, NEXT_TURN } from "./requests/client-service.ts";
-import { LEASE_DEADLINE } from "./requests/connection/leases.ts";
+import { ClientService } from "./requests/client-service.ts";
 import { operatedServer } from "./server-view.ts";
 import { Database } from "./tree/database.ts";
 
@@ -83,6 +84,9 @@ export class Server implements OperatedServer {
   readonly #audit: Audit | null;
   readonly #clock: StepClock;
   readonly #owners = new Map<SocketId, SocketOwner>();
+  readonly #timers = new Timers((id, delayMs) => {
+    this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
+  });
   #effects: Effects = [];
   #nextSocket = 2;
   /** When the timer for member.tick fired; null if it did not fire in this turn. */
@@ -106,22 +110,20 @@ export class Server implements OperatedServer {
       this.counters.chartSteps++;
       if (chart === "peer" && from !== to) {
         this.peerSinceMs = environment.monotonicMs();
-        if (from.endsWith(".broadcast")) report({ level: "info", ...endOfRole(from, event, this.member) });
+        if (peerStates.hasTag(from, "established")) report({ level: "info", ...endOfRole(from, event, this.member) });
       }
       this.trace.record(chart, from, event, to, content);
     };
     this.database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
     const report: Reporter = (line) => void this.#effects.push({ type: "report", report: line });
     this.#audit = options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
-    const timer = (id: string, delayMs: number | null): void => {
-      this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
-    };
+    const timers = this.#timers;
     const unexpected = (chart: string, state: string, event: string): void => {
       this.counters.unexpectedEvents++;
       tracer?.unexpected(chart, state, event);
       report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
     };
-    const charts = new ChartRunners({ timer, unexpected, stepped });
+    const charts = new ChartRunners({ timers, unexpected, stepped });
     let words: FourLetterWords | undefined;
     this.service = new ClientService({
       charts,
@@ -149,7 +151,7 @@ export class Server implements OperatedServer {
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestMs(),
       pacing: {
-        timer: (delayMs) => timer("snapshot", delayMs),
+        timers,
         turn: () => turnOf(this.member.quorum, config.serverId),
       },
       stepped,
@@ -172,7 +174,7 @@ export class Server implements OperatedServer {
       storage: this.storage,
       replica: this.replica,
       counters: this.counters,
-      timer,
+      timers,
       newSocket: (owner) => this.#newSocket(owner),
       configurationHistory: options.configurationHistory,
       membershipChanged: options.membershipChanged ?? (() => {}),
@@ -233,7 +235,7 @@ export class Server implements OperatedServer {
         return;
       }
       case "TIMER":
-        return this.#timer(input.id, effects);
+        return this.#timers.fire(input.id);
       case "STARTED":
         return this.#start(effects);
       case "LISTENING":
@@ -251,17 +253,14 @@ export class Server implements OperatedServer {
   }
 
   #start(effects: Effects): void {
-    const { tickTimeMs, purgeIntervalHours, serverId: self, standalone, peerType: kind, forceSync } = this.config;
+    const { serverId: self, standalone, peerType: kind, forceSync } = this.config;
     if (this.#tracer !== null) {
       const beganMs = Math.round(this.#clock.wallMs() - this.#clock.monotonicMs());
       const { quorum } = this.member;
       const memoryOnly = this.storage.logsTxns ? {} : { logsTxns: false };
       this.#tracer.started({ format: TRACE_FORMAT, self, standalone, kind, quorum, forceSync, beganMs, ...memoryOnly });
     }
-    effects.push({ type: "timer.set", id: "tick", delayMs: tickTimeMs / 2 });
-    effects.push({ type: "timer.set", id: "beat", delayMs: beatMsOf(this.config) });
-    effects.push({ type: "timer.set", id: "containers", delayMs: this.config.containerCheckIntervalMs });
-    if (purgeIntervalHours > 0) effects.push({ type: "timer.set", id: "purge", delayMs: 0 });
+    this.#startTimers();
     const { secureClientPort, secureClientPortAddress } = this.config;
     this.member.ports.open("client");
     if (secureClientPort !== null)
@@ -291,8 +290,7 @@ export class Server implements OperatedServer {
     this.#clock.at(atMs);
     this.member.tick();
     this.service.leases.tick();
-    const { peer } = this.member;
-    if (peer.matches("standalone") || peer.state.endsWith(".broadcast")) this.storage.scrub();
+    if (this.member.peer.hasTag("serving")) this.storage.scrub();
     this.#clock.step();
   }
 
@@ -306,35 +304,20 @@ export class Server implements OperatedServer {
     this.member.accepted(socket, port, remote);
   }
 
-  #timer(id: string, effects: Effects): void {
-    switch (id) {
-      case "tick":
-        this.#rotateCounters();
-        effects.push({ type: "timer.set", id, delayMs: this.config.tickTimeMs / 2 });
-        // Data that has already arrived is read first: a peer must not count as silent if its ping is waiting in a
-        // buffer because this process was busy.
-        this.#tickedMs = this.#clock.monotonicMs();
-        return;
-      case "beat":
-        effects.push({ type: "timer.set", id, delayMs: beatMsOf(this.config) });
-        this.#isBeatDue = true;
-        return;
-      case "containers":
-        effects.push({ type: "timer.set", id, delayMs: this.config.containerCheckIntervalMs });
-        return this.member.checkContainers();
-      case "purge":
-        effects.push({ type: "timer.set", id, delayMs: this.config.purgeIntervalHours * MS_PER_HOUR });
-        return this.storage.purge();
-      case "snapshot":
-        return this.storage.resumeSnapshot();
-      case NEXT_TURN:
-        return;
-      case LEASE_DEADLINE:
-        return this.service.leases.fire();
-      default:
-        if (id.startsWith("serving:")) return this.service.chart.fire(id);
-        return id.startsWith("transfer:") ? this.transfer.chart.fire(id) : this.member.fire(id);
-    }
+  #startTimers(): void {
+    const { tickTimeMs, containerCheckIntervalMs, purgeIntervalHours } = this.config;
+    const timers = this.#timers;
+    timers.repeat("tick", tickTimeMs / 2, () => {
+      this.#rotateCounters();
+      // Data that has already arrived is read first: a peer must not count as silent if its ping is waiting in a
+      // buffer because this process was busy.
+      this.#tickedMs = this.#clock.monotonicMs();
+    });
+    timers.repeat("beat", beatMsOf(this.config), () => {
+      this.#isBeatDue = true;
+    });
+    timers.repeat("containers", containerCheckIntervalMs, () => this.member.primary?.checkContainers());
+    if (purgeIntervalHours > 0) timers.repeat("purge", purgeIntervalHours * MS_PER_HOUR, () => this.storage.purge(), 0);
   }
 
   #rotateCounters(): void {
@@ -391,14 +374,14 @@ function endOfRole(
   { learnsFrom, observed, peer }: EnsembleMember,
 ): Pick<Report, "message" | "data"> {
   const reason = "reason" in event ? event.reason : event.type;
-  if (from.startsWith("leading")) return { message: "leading no longer", data: { reason } };
-  if (from.startsWith("observing") && observed.changesTo !== null)
+  if (peerStates.matches(from, "leading")) return { message: "leading no longer", data: { reason } };
+  if (peerStates.matches(from, "observing") && observed.changesTo !== null)
     return {
       message: "changing from the leader to a follower that accepts observers",
       data: { follower: observed.changesTo },
     };
   // An observer can lose the follower that it learns from, while the leader continues.
-  if (from.startsWith("observing") && learnsFrom !== peer.context.leader)
+  if (peerStates.matches(from, "observing") && learnsFrom !== peer.context.leader)
     return { message: "the observer master is lost", data: { master: learnsFrom, reason } };
   return { message: "the leader is lost", data: { reason } };
 }

@@ -4,6 +4,7 @@
  * specified by hand in `Rig.expected`.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
+import type { LeavesOf, StateOf } from "../../../spec/chart-states.ts";
 import { effectsIn, type Step } from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import { type PairGraph, pairOf, START } from "./pair-graph.ts";
@@ -70,7 +71,7 @@ export interface ChartEffect {
 }
 
 /** The production chart, executed beside the real object. */
-export class Reference {
+export class Reference<M extends AnyStateMachine = AnyStateMachine> {
   snapshot: AnyMachineSnapshot;
   readonly #steps: PairGraph;
   #configuration: Configuration;
@@ -87,8 +88,12 @@ export class Reference {
     this.#take(steps.first);
   }
 
-  get state(): string {
-    return this.#configuration.path;
+  get state(): LeavesOf<M> {
+    return this.#configuration.path as LeavesOf<M>;
+  }
+
+  matches(path: StateOf<M>): boolean {
+    return this.#configuration.active.has(path);
   }
 
   get context(): Readonly<Record<string, unknown>> {

@@ -10,11 +10,13 @@ import {
   writeNotification,
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
+import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
 import { IsolatedServer, type Line } from "../paths/rigs/isolated-server.ts";
+import { electionPhase } from "./real-voter.ts";
 
 const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
@@ -44,7 +46,7 @@ export class RealMember {
     return this.#lone;
   }
 
-  get path(): string {
+  get path(): PeerChart["state"] {
     return this.#lone.server.member.peer.state;
   }
 
@@ -185,7 +187,7 @@ export class RealMember {
     const chart = this.#lone.server.member.election?.chart;
     if (chart === undefined) throw new Error("A server of an ensemble has an election.");
     const { round, proposal } = chart.context;
-    return { phase: chart.state.split(".")[0] as string, round, vote: proposal };
+    return { phase: electionPhase(chart), round, vote: proposal };
   }
 
   /** Sends the votes that make it elect this leader. */

@@ -1,8 +1,10 @@
 /** The election role of a server during the life of one process, and its ends of the channels. */
 import type { Epoch, ServerId, Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { writeInitialMessage } from "../../../src/common/protocol/quorum/notification.ts";
+import type { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "../paths/rigs/isolated-election-role.ts";
 
 /** Whether a message is a server's introduction, which begins with a negative number, or a notification. */
@@ -27,7 +29,7 @@ export class RealVoter {
     this.#said = said;
     this.#voice = new IsolatedElectionRole(electorate, {
       effects: () => this.#effects,
-      timer: (id, delayMs) => void (delayMs === null ? this.#timers.delete(id) : this.#timers.add(id)),
+      timers: new Timers((id, delayMs) => void (delayMs === null ? this.#timers.delete(id) : this.#timers.add(id))),
       unexpected: () => {},
       elected: () => {},
       outvoted: () => {
@@ -40,8 +42,8 @@ export class RealVoter {
   }
 
   get ballot(): { readonly phase: string; readonly round: number; readonly vote: Vote } {
-    const { state, context } = this.#voice.role.chart;
-    return { phase: state.split(".")[0] as string, round: context.round, vote: context.proposal };
+    const { context } = this.#voice.role.chart;
+    return { phase: electionPhase(this.#voice.role.chart), round: context.round, vote: context.proposal };
   }
 
   look(zxid: Zxid, epoch: Epoch): void {
@@ -126,4 +128,8 @@ export class RealVoter {
       for (const [peer, socket] of this.#channels) if (socket === effect.socket) this.#said(peer, effect.bytes);
     }
   }
+}
+
+export function electionPhase(chart: ElectionRole["chart"]): string {
+  return (["looking", "settled"] as const).find((phase) => chart.matches(phase)) ?? chart.state;
 }

@@ -3,6 +3,7 @@
  * step, both must agree about states, epochs on disk, the tree, and packets in transit.
  */
 
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
 import { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
 import { Random } from "../../../src/testing/random.ts";
@@ -162,8 +163,8 @@ export class ZabReplay {
       case "connect":
         return this.#connect(server);
       case "give up connecting":
-        while (member.path.includes("connecting") || member.path.includes("retrying")) {
-          if (member.path.includes("retrying")) member.fire("peer:xstate.after.connectRetry");
+        while (peerStates.hasTag(member.path, "unconnected")) {
+          if (!peerStates.hasTag(member.path, "dialing")) member.fire("peer:xstate.after.connectRetry");
           else if (member.dialled !== null) {
             member.input({ type: "SOCKET_CLOSED", socket: member.dialled.socket, error: "refused" });
           } else break;
@@ -299,7 +300,7 @@ export class ZabReplay {
         const wanted = facts.get(`s${index + 1}`) ?? "";
         const { path } = member;
         if (path === wanted) continue;
-        if (path.endsWith("discovery.connecting") && member.dialled !== null) this.#connect(index);
+        if (peerStates.hasTag(path, "dialing") && member.dialled !== null) this.#connect(index);
         else if (path === "settling" || path === "recovering") member.answerAll();
         else continue;
         this.#gather();

@@ -1,5 +1,6 @@
 /** A production chart that is driven by recorded events. Provides the effects of each step and counts transitions. */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
+import type { StateOf, TagOf } from "../../../spec/chart-states.ts";
 import { charts } from "../../../spec/charts.ts";
 import { effectsIn, initialStep, type Step, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
@@ -59,7 +60,7 @@ export class ReplayCoverage {
   }
 }
 
-export class ChartReplay {
+export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
   readonly machine: AnyStateMachine;
   readonly #coverage: ReplayCoverage;
   /** Events of the running timers. */
@@ -89,8 +90,12 @@ export class ChartReplay {
     return this.#snapshot.context;
   }
 
-  matches(path: string): boolean {
+  matches(path: StateOf<M>): boolean {
     return this.#configuration.active.has(path);
+  }
+
+  hasTag(tag: TagOf<M>): boolean {
+    return this.#configuration.tags.has(tag);
   }
 
   lists(event: string): boolean {

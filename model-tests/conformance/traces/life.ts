@@ -2,6 +2,8 @@
  * Replays one life of one server: the charts are driven by the recorded events and must enter the recorded states, and
  * everything between their steps must be allowed in the present states. links.ts checks the packets.
  */
+
+import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { commitPoint, isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
 import { epochOf, formatZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TracedEvent, TraceHeader, TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
@@ -67,7 +69,7 @@ export class Life implements Surroundings {
     throw new TraceRefused({ rule, file: this.file, line: this.line, found, expected });
   };
 
-  get peer(): ChartReplay {
+  get peer(): ChartReplay<typeof peerMachine> {
     return this.#charts.get("peer") ?? this.refuse("chart-from", "no peer chart has started", "its start");
   }
 
@@ -216,7 +218,7 @@ export class Life implements Surroundings {
         return;
       }
       case "LEADER_FOUND":
-        if (!this.peer.state.endsWith(".broadcast") || this.peer.context["leader"] !== event["leader"])
+        if (!this.peer.hasTag("established") || this.peer.context["leader"] !== event["leader"])
           missing(`the broadcast phase of leader ${event["leader"]}`);
         return;
       case "MEMBERSHIP_CHANGED":
@@ -247,7 +249,7 @@ export class Life implements Surroundings {
         if (!this.peer.matches("leading.broadcast")) missing("the leader in broadcast");
         return;
       case "ESTABLISHED":
-        if (!this.peer.state.endsWith(".broadcast")) missing("the broadcast phase");
+        if (!this.peer.hasTag("established")) missing("the broadcast phase");
         return;
       case "HISTORY_SENT":
         if (this.#learners.get(name)?.historySent !== true) missing("DIFF, TRUNC or SNAP sent first");

@@ -1,6 +1,9 @@
 /**
  * Checks the packets of one quorum link on either side: which may be sent, and what must be on the disk at that time.
  */
+
+import type { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
+import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { counterOf, formatZxid, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { CrossServerCheck } from "./between-servers.ts";
@@ -13,7 +16,7 @@ export interface Surroundings {
   readonly quorum: QuorumConfig;
   readonly disk: Durable;
   readonly crossing: CrossServerCheck;
-  readonly peer: ChartReplay;
+  readonly peer: ChartReplay<typeof peerMachine>;
   readonly file: string;
   readonly line: number;
   readonly epochAnnounced: number | null;
@@ -140,7 +143,7 @@ export class LearnerLink extends Link {
   readonly name: string;
   acked: Zxid = NO_ZXID;
   historySent = false;
-  readonly #chart: ChartReplay;
+  readonly #chart: ChartReplay<typeof learnerHandlerMachine>;
   #proposed: Zxid = NO_ZXID;
   #committed: Zxid = NO_ZXID;
   #closed = false;

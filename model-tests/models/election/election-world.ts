@@ -169,7 +169,7 @@ export class ElectionWorld {
       }
       if (!awaited || !bounds.patient) {
         for (const { id, event } of this.voters.timers(net.state(before, i))) {
-          const kind = id.includes("finalizing") ? "EndWait" : "Repeat";
+          const kind = id.includes("finalizeWait") ? "EndWait" : "Repeat";
           this.#emit(before, emit, kind, i, 0, (words) => net.step(words, i, event));
         }
       }

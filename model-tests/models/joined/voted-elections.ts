@@ -59,7 +59,7 @@ export class VotedElections implements Elections {
       // If timers are slower than messages, a server's timer runs only while no message to it is in transit.
       if (net.isAddressed(words, i)) continue;
       for (const { id, event } of net.voters.timers(net.state(words, i)))
-        this.#step(steps, id.includes("finalizing") ? "wait's end" : "repeat", i, 0, (next) =>
+        this.#step(steps, id.includes("finalizeWait") ? "wait's end" : "repeat", i, 0, (next) =>
           net.step(next, i, event),
         );
     }
@@ -94,7 +94,7 @@ export class VotedElections implements Elections {
     const net = this.#net;
     for (let i = 0; i < net.size; i++) {
       if (net.isAddressed(words, i) && net.isRunning(words, i)) return false;
-      if (net.voters.timers(net.state(words, i)).some(({ id }) => id.includes("finalizing"))) return false;
+      if (net.voters.timers(net.state(words, i)).some(({ id }) => id.includes("finalizeWait"))) return false;
     }
     return true;
   }

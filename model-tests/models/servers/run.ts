@@ -2,6 +2,8 @@
  * One run of three production voters, perhaps an observer, and production clients on the simulated host, with faults at given points.
  * Every message and disk operation takes a millisecond, so the schedule of faults determines everything.
  */
+
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Report } from "../../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
@@ -251,7 +253,7 @@ class Run implements FaultTarget {
       this.#clients.every(({ idle, phase }) => idle && phase !== "readOnly") &&
       ensemble.servers.every(
         ({ server }) =>
-          server?.member.peer.state.endsWith(".broadcast") &&
+          server?.member.peer.hasTag("established") &&
           hasListedRole(server) &&
           server.member.peer.context.newEpoch === this.#ghost.epochs.at(-1)?.epoch &&
           server.database.lastProcessedZxid >= (this.#ghost.log.at(-1)?.zxid ?? 0),
@@ -285,22 +287,23 @@ class Run implements FaultTarget {
       if (effect.type === "report") this.#reported(id, effect.report);
       else if (!effect.type.startsWith("timer.")) seen.hasWorked = true;
     }
-    const { state, context } = server.member.peer;
-    const isApache =
-      context.newEpoch === this.#setting.apacheEpoch && /^leading\.(synchronization|broadcast)/.test(state);
+    const { peer } = server.member;
+    const { state, context } = peer;
+    const isApache = context.newEpoch === this.#setting.apacheEpoch && peer.hasTag("epochAccepted");
     if (isApache) leadAsApache(server, () => this.#nowMs);
     if (this.#setting.apacheMasters) serveObserversAsApache(server);
     if (state !== seen.state) {
-      const [role] = state.split(".");
+      const roles = ["recovering", "looking", "repairing", "leading", "following", "observing"] as const;
+      const role = roles.find((it) => peer.matches(it) && !peerStates.matches(seen.state, it));
       if (leads(server)) this.#happened(() => `s${id} leads epoch ${context.newEpoch}${isApache ? " as Apache" : ""}`);
       else if (state === "observing.broadcast") this.#happened(() => `s${id} observes s${server.member.learnsFrom}`);
-      else if (state.endsWith(".broadcast")) this.#happened(() => `s${id} follows s${context.leader}`);
-      else if (role !== seen.state.split(".")[0] && role !== "settling")
+      else if (peer.hasTag("established")) this.#happened(() => `s${id} follows s${context.leader}`);
+      else if (role !== undefined)
         this.#happened(
           () => `s${id} ${role === "looking" || role === "recovering" ? `is ${role}` : `elects s${context.leader}`}`,
         );
       // The limit is for voters.
-      if (state.endsWith(".broadcast") || context.kind === "observer") seen.servedMs = Number.POSITIVE_INFINITY;
+      if (peer.hasTag("established") || context.kind === "observer") seen.servedMs = Number.POSITIVE_INFINITY;
       else seen.servedMs = Math.min(seen.servedMs, this.#nowMs);
       seen.state = state;
     }

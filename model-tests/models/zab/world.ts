@@ -1,6 +1,7 @@
 /** The interned parts of an ensemble, and information about them that steps need, computed once per local state. */
 
 import type { GhostView } from "../../../spec/invariants/zab-view.ts";
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { PeerContext } from "../../../spec/peer/setup.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
@@ -339,12 +340,12 @@ export class ZabWorld {
     const serving = path === "leading.broadcast" && !stopped;
     const lacksQuorum = serving && new Member(setting, state).lacksQuorum;
     return {
-      looking: path.startsWith("looking") && !stopped,
-      listening: path.startsWith("leading") && !stopped,
+      looking: peerStates.matches(path, "looking") && !stopped,
+      listening: peerStates.matches(path, "leading") && !stopped,
       connectingTo: path === "following.discovery.connecting" && context.leader !== null ? context.leader - 1 : -1,
       vote: { epoch: context.currentEpoch, zxid: context.lastZxid },
       historyEpoch: path === "leading.synchronization" ? context.newEpoch : context.currentEpoch,
-      acceptedEpoch: Math.max(disk.acceptedEpoch, path.startsWith("leading") ? context.newEpoch : 0),
+      acceptedEpoch: Math.max(disk.acceptedEpoch, peerStates.matches(path, "leading") ? context.newEpoch : 0),
       logSyncs: disk.writing.length > 0 && !stopped,
       mayLoseAppend: setting.parts.Disk.mayLoseAppends && disk.writing.length > 0 && !stopped,
       epochWrites: disk.epochWrites.length > 0 && !stopped,
@@ -353,7 +354,7 @@ export class ZabWorld {
       mayPropose: serving,
       lacksQuorum,
       hasReconfigTimer: state.members !== null && state.members.chart.armed.length > 0 && !stopped,
-      hasPatience: path.startsWith("leading") && state.peer.armed.length > 0 && !stopped,
+      hasPatience: peerStates.matches(path, "leading") && state.peer.armed.length > 0 && !stopped,
       decides: this.#decides(context),
       unsynced: disk.writing.length + disk.gathered.length,
     };

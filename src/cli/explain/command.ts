@@ -2,6 +2,7 @@
 
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { type Life, LifeReader } from "../../common/incidents/lives.ts";
@@ -124,7 +125,7 @@ function reportText(incidents: readonly Incident[], notes: readonly Note[], live
   const missing = [...new Set(lives.flatMap(({ voters }) => voters))].filter((id) => !servers.includes(id));
   const lines = findingsOf(incidents, notes).map(({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`);
   if (incidents.length === 0) {
-    const led = lives.some(({ steps }) => steps.some(({ to }) => to === "leading.broadcast"));
+    const led = lives.some(({ steps }) => steps.some(({ to }) => peerStates.matches(to, "leading.broadcast")));
     if (led && missing.length === 0)
       lines.push(
         lines.length === 0 ? "Nothing happened: the ensemble kept its leader." : "The ensemble kept its leader.",

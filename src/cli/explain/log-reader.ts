@@ -3,6 +3,7 @@
  * the output of `zoetrope start` does, and text before each line, such as a container's name.
  */
 
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
 import type { Life } from "../../common/incidents/lives.ts";
 import type { Note } from "../../common/incidents/notes.ts";
@@ -178,8 +179,8 @@ export function leaderlessOf(lives: readonly Life[], incidents: readonly Inciden
     for (const step of steps) {
       const { chart, from, to, event, atMs } = step;
       if (chart !== "peer" || isChangeOfMaster(step)) continue;
-      if (from !== "leading.broadcast" && event.type === "LEADER_LOST") lostMs ??= atMs;
-      if (!to.endsWith(".broadcast") || lostMs === null) continue;
+      if (!peerStates.matches(from, "leading.broadcast") && event.type === "LEADER_LOST") lostMs ??= atMs;
+      if (!peerStates.hasTag(to, "established") || lostMs === null) continue;
       const [fromMs, toMs] = [lostMs, atMs];
       lostMs = null;
       const isTold = incidents.some(

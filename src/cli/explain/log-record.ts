@@ -2,6 +2,11 @@
  * What a log tells about one server, as steps of the same charts that a trace contains. Logs say less than traces: only
  * who led or followed, when that ended, and which learners a leader had.
  */
+
+import type { StateOf } from "../../../spec/chart-states.ts";
+import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
+import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
+import type { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { Step } from "../../common/incidents/chart-history.ts";
 import type { Life } from "../../common/incidents/lives.ts";
 import { type Note, NoteBook } from "../../common/incidents/notes.ts";
@@ -13,6 +18,8 @@ const MOST_KEPT = 20_000;
 
 /** The state before the first step of a log that begins while the process is running. */
 export const UNKNOWN_STATE = "";
+
+type StateName = PeerStateName | LearnerHandlerStateName | StateOf<typeof suspicionMachine> | typeof UNKNOWN_STATE;
 
 /** The log does not show the states between two roles; this one takes the longest. */
 const WITHOUT_ROLE = "looking.voting";
@@ -80,7 +87,7 @@ export class LogRecord {
   /** The server stops leading or following because of this event. */
   roleEnds(atMs: number, event: Step["event"]): void {
     if (this.#role === null) return;
-    const from = this.#role === undefined ? UNKNOWN_STATE : `${this.#role}.broadcast`;
+    const from = this.#role === undefined ? UNKNOWN_STATE : (`${this.#role}.broadcast` as const);
     this.#step(atMs, "peer", from, WITHOUT_ROLE, event);
     this.#role = null;
   }
@@ -94,7 +101,7 @@ export class LogRecord {
   }
 
   learnerJoined(atMs: number, sid: number): void {
-    this.#step(atMs, `learner.${sid}`, "synchronizing", "streaming", { type: "FOLLOWERINFO", sid });
+    this.#step(atMs, `learner.${sid}`, "awaitingStart", "streaming", { type: "FOLLOWERINFO", sid });
   }
 
   learnerLeft(atMs: number, sid: number, isSilent: boolean): void {
@@ -104,7 +111,7 @@ export class LogRecord {
 
   /** The configuration has changed. */
   votersChanged(atMs: number, voters: readonly number[]): void {
-    const state = this.#role ? `${this.#role}.broadcast` : UNKNOWN_STATE;
+    const state = this.#role ? (`${this.#role}.broadcast` as const) : UNKNOWN_STATE;
     this.#step(atMs, "peer", state, state, { type: "MEMBERSHIP_CHANGED", quorum: { voters } });
     this.voter(atMs, voters);
   }
@@ -129,7 +136,7 @@ export class LogRecord {
     this.#notes.add({ kind, server: this.server, fromMs, ...more });
   }
 
-  #step(atMs: number, chart: string, from: string, to: string, event: Step["event"]): void {
+  #step(atMs: number, chart: string, from: StateName, to: StateName, event: Step["event"]): void {
     const { steps } = this.#life(atMs);
     steps.push({ atMs, server: this.server, chart, from, to, event });
     this.#keep();

@@ -21,3 +21,5 @@ export const SESSION_STATES: Readonly<Record<ClientPhase, SessionState>> = {
   expired: "Expired",
   authFailed: "AuthFailed",
 };
+
+export const CLIENT_PHASES = Object.keys(SESSION_STATES) as readonly ClientPhase[];

@@ -12,23 +12,17 @@ import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { unreachable } from "../../common/assert.ts";
 import { ChartRunner, type EffectOf } from "../../common/charts/chart-runner.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import { Timers } from "../../common/io/timers.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { FrameDecoder } from "../../common/protocol/jute/frame-decoder.ts";
 import { JuteError, JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse } from "../../common/protocol/records.ts";
 import { CLOSING, errorFor } from "../errors.ts";
-import {
-  type ClientEnvironment,
-  type ClientIoEffect,
-  type ClientSocketId,
-  formatAddress,
-  type ServerAddress,
-  type Wait,
-} from "../io.ts";
+import { type ClientEnvironment, type ClientSocketId, formatAddress, type ServerAddress, type Wait } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
-import { type ClientPhase, SESSION_STATES } from "./client-phase.ts";
+import { CLIENT_PHASES, type ClientPhase, SESSION_STATES } from "./client-phase.ts";
 import type { ConnectionCoreOptions } from "./connection-options.ts";
 import { LoginFrames } from "./login-frames.ts";
 import { frame, Request } from "./request.ts";
@@ -87,19 +81,20 @@ export class ConnectionCore {
   #probe: { readonly socket: ClientSocketId; readonly server: string } | null = null;
   #nextSocket: ClientSocketId = 1;
   readonly #servers: ServerList;
-  #silence: { readonly id: string; readonly delayMs: number } | null = null;
+  readonly #timers = new Timers((id, delayMs) =>
+    this.#options.perform(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs }),
+  );
   #lastHeardMs = 0;
   #turnAsked = false;
   /** Why the latest connection failed. */
   #failure: Error | undefined;
   /** The same by server, since the last connection that served. */
   readonly #failures = new Map<string, string>();
-  #expiryRuns = false;
 
   constructor(options: ConnectionCoreOptions) {
     this.#options = options;
     this.#servers = new ServerList(options.servers, options.shuffle === true ? options.environment.random : null);
-    this.timers = new ApplicationTimers((effect) => options.perform(effect));
+    this.timers = new ApplicationTimers(this.#timers);
     this.#connection = { sessionId: options.session?.id ?? (0n as SessionId), generation: 0, server: "" };
     this.#password = options.session?.password ?? NO_PASSWORD;
     this.#sessionIsReal = options.session !== undefined;
@@ -127,9 +122,7 @@ export class ConnectionCore {
   }
 
   get phase(): ClientPhase {
-    const { state } = this.#runner;
-    const dot = state.indexOf(".");
-    return (dot < 0 ? state : state.slice(0, dot)) as ClientPhase;
+    return CLIENT_PHASES.find((phase) => this.#runner.matches(phase)) ?? "connecting";
   }
 
   get environment(): ClientEnvironment {
@@ -242,28 +235,7 @@ export class ConnectionCore {
   }
 
   timerFired(id: string): void {
-    if (this.timers.fired(id)) return;
-    if (id === BACKOFF_TIMER) {
-      this.#runner.send({ type: "BACKOFF_PASSED" });
-      return;
-    }
-    if (id === EXPIRY_TIMER) {
-      this.#expiryRuns = false;
-      this.#runner.send({ type: "EXPIRY_PASSED" });
-      return;
-    }
-    if (id.includes(CONNECT_TIMEOUT)) this.#failed("no answer in time");
-    const silence = this.#silence;
-    if (id === silence?.id) {
-      const leftMs = this.#lastHeardMs + silence.delayMs - this.#options.environment.monotonicMs();
-      if (leftMs > 0) {
-        this.#options.perform({ type: "timer.set", id, delayMs: Math.ceil(leftMs) });
-        return;
-      }
-      this.#options.report({ level: "warn", message: `${this.#connection.server} is silent, trying another server` });
-      this.#failed(`no answer for ${silence.delayMs} ms`);
-    }
-    this.#runner.fire(id);
+    this.#timers.fire(id);
   }
 
   turnEnded(): void {
@@ -406,21 +378,18 @@ export class ConnectionCore {
         this.stream.fail(FAILURES[effect.failure], this.#failure);
         break;
       case "backoff.start":
-        this.#options.perform({
-          type: "timer.set",
-          id: BACKOFF_TIMER,
-          delayMs: backoffMs(this.#options, effect.attempts),
-        });
+        this.#timers.set(BACKOFF_TIMER, backoffMs(this.#options, effect.attempts), () =>
+          this.#runner.send({ type: "BACKOFF_PASSED" }),
+        );
         break;
       case "backoff.stop":
-        this.#options.perform({ type: "timer.clear", id: BACKOFF_TIMER });
+        this.#timers.clear(BACKOFF_TIMER);
         break;
       case "expiry.start":
         this.#startExpiry(effect.afterMs);
         break;
       case "expiry.stop":
-        if (this.#expiryRuns) this.#options.perform({ type: "timer.clear", id: EXPIRY_TIMER });
-        this.#expiryRuns = false;
+        this.#timers.clear(EXPIRY_TIMER);
         break;
       case "session.forget":
         this.renewals++;
@@ -486,19 +455,25 @@ export class ConnectionCore {
   #startExpiry(afterMs: number): void {
     if (this.#options.expiresLocally !== true) return;
     const delayMs = Math.max(0, Math.ceil(this.#lastHeardMs + afterMs - this.environment.monotonicMs()));
-    this.#expiryRuns = true;
-    this.#options.perform({ type: "timer.set", id: EXPIRY_TIMER, delayMs });
+    this.#timers.set(EXPIRY_TIMER, delayMs, () => this.#runner.send({ type: "EXPIRY_PASSED" }));
   }
 
   #timer(id: string, delayMs: number | null): void {
-    const counted = id.includes(SILENCE);
-    if (delayMs === null) {
-      if (counted) this.#silence = null;
-      this.#options.perform({ type: "timer.clear", id });
-      return;
-    }
-    if (counted) this.#silence = { id, delayMs };
-    this.#options.perform({ type: "timer.set", id, delayMs });
+    if (delayMs === null) return this.#timers.clear(id);
+    this.#timers.set(id, delayMs, () => {
+      if (this.#runner.isTimerOf(id, "silence")) return this.#checkSilence(id, delayMs);
+      if (this.#runner.isTimerOf(id, "connectTimeout")) this.#failed("no answer in time");
+      this.#runner.fire(id);
+    });
+  }
+
+  /** Replies do not restart this timer, which would cost too much. It waits for the rest of its time instead. */
+  #checkSilence(id: string, limitMs: number): void {
+    const leftMs = this.#lastHeardMs + limitMs - this.#options.environment.monotonicMs();
+    if (leftMs > 0) return this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
+    this.#options.report({ level: "warn", message: `${this.#connection.server} is silent, trying another server` });
+    this.#failed(`no answer for ${limitMs} ms`);
+    this.#runner.fire(id);
   }
 
   // ---- the search for a server that accepts writes
@@ -528,23 +503,19 @@ export class ConnectionCore {
 
 const BACKOFF_TIMER = "client:backoff";
 const EXPIRY_TIMER = "client:expiry";
-/** Part of the id that xstate gives to the timer of the chart's `silence` delay. */
-const SILENCE = ".silence.";
-const CONNECT_TIMEOUT = ".connectTimeout.";
 
 // The application's timers. They use the client's clock, which tests can control.
 
-const APPLICATION_TIMER = "application:";
 /** A longer timer of Node fires at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 export class ApplicationTimers {
-  readonly #perform: (effect: ClientIoEffect) => void;
-  readonly #running = new Map<string, () => void>();
+  readonly #timers: Timers;
+  readonly #running = new Set<string>();
   #latest = 0;
 
-  constructor(perform: (effect: ClientIoEffect) => void) {
-    this.#perform = perform;
+  constructor(timers: Timers) {
+    this.#timers = timers;
   }
 
   get size(): number {
@@ -559,19 +530,15 @@ export class ApplicationTimers {
       });
       return () => cancel();
     }
-    const id = `${APPLICATION_TIMER}${++this.#latest}`;
-    this.#running.set(id, fire);
-    this.#perform({ type: "timer.set", id, delayMs });
+    const id = `application:${++this.#latest}`;
+    this.#running.add(id);
+    this.#timers.set(id, delayMs, () => {
+      this.#running.delete(id);
+      fire();
+    });
     return () => {
-      if (this.#running.delete(id)) this.#perform({ type: "timer.clear", id });
+      this.#running.delete(id);
+      this.#timers.clear(id);
     };
-  }
-
-  /** @returns whether the id belongs to one of these timers */
-  fired(id: string): boolean {
-    const fire = this.#running.get(id);
-    this.#running.delete(id);
-    fire?.();
-    return id.startsWith(APPLICATION_TIMER);
   }
 }

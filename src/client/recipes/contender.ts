@@ -121,7 +121,8 @@ class Contender {
     const release = () => briefly(this.#zk, this.release());
     const lost = (): AbortSignal => {
       // After a long computation or a freeze, the holder may ask before the timer has fired.
-      for (const [id, { dueMs }] of this.#timers) if (id.includes(".lease.") && dueMs <= this.#nowMs()) this.#fire(id);
+      for (const [id, { dueMs }] of this.#timers)
+        if (this.#chart.isTimerOf(id, "lease") && dueMs <= this.#nowMs()) this.#fire(id);
       return this.#lost.signal;
     };
     const chart = this.#chart;

@@ -18,6 +18,7 @@ import type {
   StateMachine,
 } from "xstate";
 import { type HotParams, isEffect } from "../../../spec/chart-actions.ts";
+import type { LeavesOf, StateOf, TagOf } from "../../../spec/chart-states.ts";
 import { assert } from "../assert.ts";
 import { type ChartAction, effectOf, initialStep, type Step, step } from "./chart-step.ts";
 import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
@@ -38,15 +39,15 @@ export interface ChartOptions<M extends AnyStateMachine, TEffect> {
    * Called for an event that no active state handles or that came after the final state: counted, logged, asserted in
    * tests.
    */
-  unexpected(state: string, event: string): void;
+  unexpected(state: LeavesOf<M>, event: string): void;
 }
 
 /** The chart's effects, as declared in its `setup` (see spec/chart-actions.ts). */
-export type EffectOf<M extends AnyStateMachine> = AsEffect<Exclude<ActionsOf<M>, { type: "hot" }>>;
+export type EffectOf<M extends AnyStateMachine> = AsEffect<Exclude<DeclaredIn<M>["actions"], { type: "hot" }>>;
 
 // biome-ignore format: one line per fact
-type ActionsOf<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer _D, infer _V,
-  infer _T, infer _I, infer _O, infer _Em, infer _M, infer _S, infer _TM> ? TAction : never;
+type DeclaredIn<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer TDelay, infer _V,
+  infer _T, infer _I, infer _O, infer _Em, infer _M, infer _S, infer _TM> ? { actions: TAction; delays: TDelay } : never;
 type AsEffect<Action> = Action extends { type: infer Type; params: infer Params }
   ? { readonly type: Type } & (Params extends undefined ? unknown : Params)
   : never;
@@ -130,12 +131,9 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return this.#snapshot.context;
   }
 
-  /**
-   * "following.discovery.connecting"; the leaves of parallel states in document order, joined by a comma; "" before the
-   * start.
-   */
-  get state(): string {
-    return this.#configuration.path;
+  /** For people and traces: "following.discovery.connecting". Code asks `hasTag` or `matches`. */
+  get state(): LeavesOf<M> {
+    return this.#configuration.path as LeavesOf<M>;
   }
 
   /** Description of the innermost active state that has one. */
@@ -152,8 +150,18 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   }
 
   /** Whether the state with this dotted path is active, as a leaf or as an ancestor of one. */
-  matches(path: string): boolean {
+  matches(path: StateOf<M>): boolean {
     return this.#configuration.active.has(path);
+  }
+
+  /** Whether an active state has this tag. */
+  hasTag(tag: TagOf<M>): boolean {
+    return this.#configuration.tags.has(tag);
+  }
+
+  /** Whether the timer with this id belongs to the named delay of the chart. */
+  isTimerOf(timerId: string, delay: DeclaredIn<M>["delays"]): boolean {
+    return timerId.startsWith(`${this.name}:xstate.after.${delay}.`);
   }
 
   #functionsOf(configuration: Configuration): HotFunctions<Functions> {
@@ -170,7 +178,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     assert(snapshot !== undefined, `Chart ${this.name} has started.`);
     const { type } = event as EventObject;
     if (snapshot.status !== "active" || !this.#configuration.lists(type)) {
-      this.#options.unexpected(this.#configuration.path, type);
+      this.#options.unexpected(this.state, type);
       return;
     }
     this.#arrive(event as EventObject, step(this.#machine, snapshot as SnapshotFrom<M>, event));
@@ -238,4 +246,4 @@ interface RaiseParams {
   readonly delay: number | undefined;
 }
 
-const NOT_STARTED: Configuration = { path: "", admitted: {}, active: new Set(), lists: () => false };
+const NOT_STARTED: Configuration = { path: "", admitted: {}, active: new Set(), tags: new Set(), lists: () => false };

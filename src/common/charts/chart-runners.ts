@@ -1,12 +1,13 @@
 /** Runs a server's charts and manages their timers, traces and reports, so that roles need not. */
 import type { AnyStateMachine, InputFrom } from "xstate";
+import type { Timers } from "../io/timers.ts";
 import { ChartRunner } from "./chart-runner.ts";
 import type { ChartSteps } from "./chart-trace.ts";
 
 /** A running chart: `ChartRunner`, or the model checker's version with memoised steps. */
 export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
   ChartRunner<M, never, Functions>,
-  "hot" | "state" | "description" | "context" | "done" | "matches" | "start" | "send" | "fire"
+  "hot" | "state" | "description" | "context" | "done" | "matches" | "hasTag" | "start" | "send" | "fire"
 >;
 
 export interface ChartRole<M extends AnyStateMachine, TEffect> {
@@ -25,21 +26,23 @@ export interface Charts {
     machine: M,
     role: ChartRole<M, TEffect>,
   ): RunningChart<M, Functions>;
-  /** Sets (milliseconds) or clears (null) a timer of a role; ids begin with the chart's name. */
-  timer(id: string, delayMs: number | null): void;
+  /** For the timers that no chart sets. */
+  readonly timers: Timers;
 }
 
 export interface ChartRunnersOptions {
-  timer(id: string, delayMs: number | null): void;
+  readonly timers: Timers;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every step, for the trace. */
   readonly stepped: ChartSteps;
 }
 
 export class ChartRunners implements Charts {
+  readonly timers: Timers;
   readonly #options: ChartRunnersOptions;
 
   constructor(options: ChartRunnersOptions) {
+    this.timers = options.timers;
     this.#options = options;
   }
 
@@ -47,23 +50,19 @@ export class ChartRunners implements Charts {
     machine: M,
     role: ChartRole<M, TEffect>,
   ): RunningChart<M, Functions> {
-    const { timer, unexpected, stepped } = this.#options;
+    const { timers, unexpected, stepped } = this.#options;
     const { name } = role;
-    const chart = new ChartRunner<M, TEffect, Functions>(machine, {
+    const chart: ChartRunner<M, TEffect, Functions> = new ChartRunner(machine, {
       name,
       handlers: role.handlers(),
       get input() {
         return role.input();
       },
       perform: (effect) => role.perform(effect),
-      timer,
+      timer: (id, delayMs) => (delayMs === null ? timers.clear(id) : timers.set(id, delayMs, () => chart.fire(id))),
       unexpected: (state, event) => unexpected(name, state, event),
     });
     chart.onTransition = (from, event, to) => stepped(name, from, event, to, chart);
     return chart as unknown as RunningChart<M, Functions>;
-  }
-
-  timer(id: string, delayMs: number | null): void {
-    this.#options.timer(id, delayMs);
   }
 }

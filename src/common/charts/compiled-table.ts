@@ -4,6 +4,7 @@
  * only effects that are plain data. Other charts run in a ChartRunner; `compileTable` reports the violated rule.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from "xstate";
+import type { StateOf } from "../../../spec/chart-states.ts";
 import { assert } from "../assert.ts";
 import type { EffectOf } from "./chart-runner.ts";
 import { effectsIn, initialStep, step } from "./chart-step.ts";
@@ -19,7 +20,7 @@ type Timer = AnyStateNode["after"][number];
 
 export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** Dotted path of each state, by its index. */
-  readonly states: readonly string[];
+  readonly states: readonly StateOf<M>[];
   /** Column of each event type. */
   readonly events: Readonly<Record<EventTypeOf<M>, number>>;
   readonly initial: number;
@@ -43,9 +44,9 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     const start = initialStep(machine);
     const resting = table.configurations.map(({ path }) => restingIn(machine, path));
 
-    this.states = table.configurations.map(({ path }) => path);
+    this.states = table.configurations.map(({ path }) => path as StateOf<M>);
     this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<EventTypeOf<M>, number>;
-    this.initial = this.state(table.of(start.snapshot).path);
+    this.initial = table.configurations.indexOf(table.of(start.snapshot));
     this.initialEffects = effectsIn<TEffect>(start.actions);
     this.timers = resting.map(({ _nodes }) => {
       const timers = _nodes.flatMap(({ after }) => after);
@@ -67,14 +68,14 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
           continue;
         }
         const reached = step(machine, snapshot as SnapshotFrom<M>, { type } as EventFromLogic<M>);
-        this.#next[cell] = this.state(table.of(reached.snapshot).path);
+        this.#next[cell] = table.configurations.indexOf(table.of(reached.snapshot));
         this.#effects[cell] = effectsIn<TEffect>(reached.actions);
       }
     }
   }
 
   /** Index of the state with this dotted path. */
-  state(path: string): number {
+  state(path: StateOf<M>): number {
     const state = this.states.indexOf(path);
     assert(state >= 0, `The chart has a leaf state ${path}.`);
     return state;

@@ -18,6 +18,8 @@ export interface Configuration {
   readonly admitted: Readonly<Record<string, string | undefined>>;
   /** Dotted paths of all active states, leaves or not. */
   readonly active: ReadonlySet<string>;
+  /** The tags of these states. */
+  readonly tags: ReadonlySet<string>;
   /** Whether an active state has a transition for the event; a guard may still prevent it. */
   lists(eventType: string): boolean;
 }
@@ -125,6 +127,7 @@ function describeConfiguration(machine: AnyStateMachine, leaves: readonly AnySta
     path: leaves.map(pathOf).join(","),
     admitted,
     active: new Set([...nodes].map(pathOf)),
+    tags: new Set([...nodes].flatMap(({ tags }) => tags)),
     lists: (eventType) =>
       exact.has(eventType) || wildcards.some((descriptor) => wildcardMatches(descriptor, eventType)),
   };

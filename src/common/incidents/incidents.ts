@@ -2,6 +2,9 @@
  * Determines what happened to an ensemble and why, from the traces or logs of its servers. A cause is reported only if
  * the records of both ends of a broken link agree; otherwise it is unknown.
  */
+
+import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
+import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
 import type { Step } from "./chart-history.ts";
 import type { Cause, Life } from "./lives.ts";
 
@@ -91,8 +94,10 @@ function reignsOf(life: Life): Reign[] {
   return reigns;
 }
 
-const SERVING_LEADER = "leading.broadcast";
-const FOLLOWS = "following.broadcast";
+const SERVING_LEADER: PeerStateName = "leading.broadcast";
+const FOLLOWS: PeerStateName = "following.broadcast";
+const LEARNER_SERVED: LearnerHandlerStateName = "streaming";
+const LEARNER_GONE: LearnerHandlerStateName = "closed";
 
 class History {
   readonly #lives: readonly Life[];
@@ -291,7 +296,8 @@ function closingsOf(life: Life, fromMs: number, untilMs: number): Closing[] {
   for (const { chart, event, from, to, atMs } of life.steps) {
     if (event.type === "FOLLOWERINFO" || event.type === "OBSERVERINFO") known.set(chart, Number(event["sid"]));
     const sid = known.get(chart);
-    if (sid === undefined || from !== "streaming" || to !== "closed" || atMs < fromMs || atMs > untilMs) continue;
+    if (sid === undefined || from !== LEARNER_SERVED || to !== LEARNER_GONE || atMs < fromMs || atMs > untilMs)
+      continue;
     closings.push({ sid, atMs, silent: event.type === "LEARNER_SILENT" });
   }
   return closings;

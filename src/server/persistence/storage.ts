@@ -11,6 +11,7 @@ import { assert } from "../../common/assert.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Timers } from "../../common/io/timers.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Database } from "../tree/database.ts";
 import { CommitMark } from "./commit-mark.ts";
@@ -59,8 +60,8 @@ export interface StorageOptions {
   readonly mayRepair?: () => boolean;
   readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
-  /** Without it, snapshots do not pause. `timer` asks for a call of `resumeSnapshot` after this time. */
-  readonly pacing?: { timer(delayMs: number): void; turn(): Turn };
+  /** Without it, snapshots do not pause. */
+  readonly pacing?: { readonly timers: Timers; turn(): Turn };
   /** Receives measurements. */
   readonly counters?: StorageCounters;
 }
@@ -487,7 +488,7 @@ export class Storage {
       // Operators take a long snapshottime for a slow disk, so pauses do not count.
       sinceMs += pauseMs;
       this.#nextSlice = next;
-      pacing?.timer(pauseMs);
+      pacing?.timers.set("snapshot", pauseMs, () => this.resumeSnapshot());
     };
     const snapshot = new SnapshotWriter({
       disk: this.disk,

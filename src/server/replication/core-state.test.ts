@@ -1,7 +1,7 @@
 /** The cores can be stored as plain data and restored at any moment without a difference in behaviour. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import { makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { type ForwardingLink, LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
@@ -105,6 +105,7 @@ test("a learner's side of the broadcast", () => {
         script,
         (said) =>
           new LearnerBroadcast({
+            lastDelivered: () => NO_ZXID,
             log: (at) => void said.push(`log ${at}`),
             deliver: (at) => void said.push(`deliver ${at}`),
             ack: (at) => void said.push(`ack ${at}`),

@@ -4,10 +4,12 @@
  */
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
+import { required } from "../../common/assert.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
+import type { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, typeOfEntry } from "../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
@@ -17,12 +19,13 @@ import type { ServerConfig } from "../config/config.ts";
 import { membershipOf } from "../config/config.ts";
 import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts";
 import type { Storage, StorageListener } from "../persistence/storage.ts";
+import type { LoggedTxn } from "../persistence/storage-facts.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import { Prepare } from "../requests/write/prepare.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
 import { connectTimeoutMs, ElectionPort, type ElectionPortOptions } from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
-import { EARLY_LEARNERS, EarlyLearners } from "./leader/early-learners.ts";
+import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
 import { Primary, type PrimaryOptions } from "./leader/primary.ts";
@@ -47,7 +50,7 @@ export interface EnsembleMemberOptions {
   readonly report: Reporter;
   /** The effects array of the present step. */
   effects(): Effects;
-  timer(id: string, delayMs: number | null): void;
+  readonly timers: Timers;
   newSocket(owner: "election" | "leader"): number;
   /** Called when a new configuration takes effect (`reconfigEnabled`). */
   membershipChanged(configuration: string): void;
@@ -93,16 +96,23 @@ export class EnsembleMember {
     if (options.configurationHistory !== undefined) this.membership.remember(options.configurationHistory);
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
-    this.#reconfiguration = new LiveReconfiguration({ ...options, membership: this.membership, member: this, charts });
+    this.#reconfiguration = new LiveReconfiguration({
+      ...options,
+      charts,
+      membership: this.membership,
+      ports: this.ports,
+      peer: () => this.#peer,
+      uncommittedConfiguration: () => lastConfigurationIn(this.#peer.uncommitted),
+      quorumChanged: (quorum) => this.election?.chart.send({ type: "MEMBERSHIP_CHANGED", quorum }),
+    });
     this.#electionPort = new ElectionPort({
       ...options,
       membership: this.membership,
       newSocket: () => options.newSocket("election"),
-      role: () => this.election!,
+      role: () => required(this.election, "A standalone server has no election port."),
       beatMs: beatMsOf(config),
-      met: (peer) => this.suspicion.tell([peer]),
+      met: (peer) => this.suspicion.tell(peer),
     });
-    this.suspicion = new Suspicion({ ...options, charts, port: this.#electionPort, member: this });
     this.observed = new ObservedServer({
       ...options,
       voters: () => this.quorum.voters,
@@ -124,23 +134,21 @@ export class EnsembleMember {
     this.election = config.standalone ? null : new ElectionRole(world);
     this.#peer = new Peer(world);
     this.roles = this.#peer.roles;
+    this.suspicion = new Suspicion({
+      ...options,
+      charts,
+      port: this.#electionPort,
+      peer: this.peer,
+      roles: this.roles,
+      election: this.election,
+      membership: this.membership,
+      learnsFrom: () => this.learnsFrom,
+    });
   }
 
   /** The peer chart. */
   get peer(): PeerChart {
     return this.#peer.chart;
-  }
-
-  /** Whether txns that are applied now are logged only on this server and may not be committed. */
-  get appliesUncommitted(): boolean {
-    return this.#peer.uncommitted.length > 0;
-  }
-
-  /** The configuration in the last change that is logged here and not applied yet, or null. */
-  get uncommittedConfiguration(): string | null {
-    const change = this.#peer.uncommitted.findLast(({ entry }) => typeOfEntry(entry) === OpCode.reconfig);
-    const body = change === undefined ? null : decodeTxn(change.entry).body;
-    return body?.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
   }
 
   /** The quorum rule. */
@@ -204,19 +212,6 @@ export class EnsembleMember {
     leader?.tick(this.#ticks % 2 === 0);
     standalone?.tick();
     this.#peer.tick();
-  }
-
-  checkContainers(): void {
-    (this.roles.standalone ?? this.roles.leader?.primary)?.checkContainers();
-  }
-
-  fire(timer: string): void {
-    if (timer.startsWith("peer:")) this.peer.fire(timer);
-    else if (timer.startsWith("election:")) this.election?.chart.fire(timer);
-    else if (timer.startsWith("observed:")) this.observed.chart.fire(timer);
-    else if (timer === EARLY_LEARNERS) this.#earlyLearners.refuse();
-    else if (timer.startsWith("reconfig:")) this.#reconfiguration.chart.fire(timer);
-    else this.learnerMaster?.timer(timer);
   }
 
   get storageListener(): StorageListener {
@@ -432,6 +427,13 @@ export class EnsembleMember {
       primary: (broadcast, leadership) => new Primary({ ...given, prepare }, broadcast, leadership),
     };
   }
+}
+
+/** The configuration in the last reconfig among these txns, or null. */
+function lastConfigurationIn(txns: readonly LoggedTxn[]): string | null {
+  const change = txns.findLast(({ entry }) => typeOfEntry(entry) === OpCode.reconfig);
+  const body = change === undefined ? null : decodeTxn(change.entry).body;
+  return body?.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
 }
 
 /** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */

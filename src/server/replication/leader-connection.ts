@@ -150,9 +150,11 @@ export class LeaderConnection {
       case PacketType.DIFF:
         return this.#options.event({ type: "DIFF", zxid: packet.zxid });
       case PacketType.TRUNC:
-        return this.#options.event({ type: "TRUNC", zxid: packet.zxid });
-      case PacketType.SNAP:
-        return this.#options.event({ type: "SNAP", zxid: packet.zxid });
+      case PacketType.SNAP: {
+        const type = packet.type === PacketType.TRUNC ? "TRUNC" : "SNAP";
+        if (packet.zxid < 0) return this.lost(`the leader sent ${type} with the zxid ${packet.zxid}`);
+        return this.#options.event({ type, zxid: packet.zxid });
+      }
       case PacketType.NEWLEADER:
         if (packet.data !== null) this.#options.leadersConfiguration(packet.data.toString("utf8"));
         return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });

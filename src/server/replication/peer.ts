@@ -6,6 +6,7 @@
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import { assert, required } from "../../common/assert.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
 import { HistorySender } from "./leader/history-sender.ts";
@@ -41,7 +42,6 @@ const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
  * less. An observer may then need another second to find a master.
  */
 const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
-const SERVING = ["leading.broadcast", "following.broadcast", "observing.broadcast"];
 
 export class Peer {
   readonly chart: PeerChart;
@@ -105,10 +105,9 @@ export class Peer {
 
   /** The connection to the leader has ended, or could not be opened. @returns whether it had been open */
   leaderClosed(reason: string): boolean {
-    const connecting =
-      this.chart.matches("following.discovery.connecting") || this.chart.matches("observing.discovery.connecting");
+    const connecting = this.chart.hasTag("dialing");
     if (connecting) this.chart.send({ type: "LEADER_CONNECT_FAILED" });
-    else this.roles.learner?.connection.lost(reason);
+    else learnerOf(this.roles).connection.lost(reason);
     return !connecting;
   }
 
@@ -116,7 +115,7 @@ export class Peer {
   tick(): void {
     const { chart, world } = this;
     const { readOnlyAfterMs } = world.limits;
-    if (SERVING.some((state) => chart.matches(state))) return world.log.markCommitted(world.state.lastProcessed);
+    if (chart.hasTag("established")) return world.log.markCommitted(world.state.lastProcessed);
     if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
     if (world.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
     // A server that has lost its history would show an empty tree.
@@ -165,12 +164,13 @@ export class Peer {
         state.committedLog.clear();
         // It is unknown which of the clients' writes are in the snapshot.
         clients.close();
-        return roles.learner?.receiveSnapshot(effect.zxid);
+        return learnerOf(roles).receiveSnapshot(effect.zxid);
       case "snapshot.take":
         state.received(effect.zxid);
         world.treeReplaced();
         return log.snapshot("sync");
       case "election.start":
+        assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
         this.#electionStartedMs = world.nowMs();
         return election.look(effect.zxid, effect.currentEpoch);
       case "role.settle":
@@ -193,43 +193,44 @@ export class Peer {
       case "packet.send":
         return this.sendToLeader(effect);
       case "history.open":
-        return roles.learner?.openHistory(effect.after);
+        return learnerOf(roles).openHistory(effect.after);
       case "history.log":
-        return roles.learner?.logHistory();
+        return learnerOf(roles).logHistory();
       case "learner.open":
         this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
         election.established(effect.epoch);
         membership.established(effect.epoch);
-        return roles.learner?.open();
+        return learnerOf(roles).open();
       case "learner.close":
         // If moves are not in the history, this server cannot know which of its clients have left for another server.
-        if (roles.learner?.connection.recordsMoves === true) this.#keepClients();
+        if (learnerOf(roles).connection.recordsMoves) this.#keepClients();
         else clients.close();
-        this.uncommitted = roles.learner?.close() ?? [];
+        this.uncommitted = learnerOf(roles).close();
         this.#committed = state.lastProcessed;
         return;
       case "learners.listen":
+        assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
         roles.leader = new world.parts.LeaderRole(world, this.chart);
         return links.listen("quorum");
       case "learners.close":
         links.unlisten("quorum");
-        roles.leader?.closeLearners("the leader steps down");
+        leaderOf(roles).closeLearners("the leader steps down");
         roles.leader = null;
         return;
       case "learners.announceEpoch":
-        return roles.leader?.announceEpoch(effect.epoch);
+        return leaderOf(roles).announceEpoch(effect.epoch);
       case "learners.synchronize":
-        return roles.leader?.synchronize();
+        return leaderOf(roles).synchronize();
       case "broadcast.open":
         this.#told("leading", { epoch: effect.epoch });
         election.established(effect.epoch);
         membership.established(effect.epoch);
-        return roles.leader?.open(effect.epoch);
+        return leaderOf(roles).open(effect.epoch);
       case "broadcast.close":
         // Without a quorum, clients are disconnected, because other servers may have one.
         if (effect.followed) this.#keepClients();
         else clients.close();
-        this.uncommitted = roles.leader?.close() ?? [];
+        this.uncommitted = leaderOf(roles).close();
         this.#committed = state.lastProcessed;
         return;
       case "standalone.open":
@@ -287,6 +288,7 @@ export class Peer {
     if (lastZxid === truncatedTo) return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     // The leader refers to a txn that this server never had. Reporting the true last zxid leads to a better plan.
     const reason = `asked to truncate to ${formatZxid(truncatedTo)}, but the log ends at ${formatZxid(lastZxid)}`;
+    // The role may have ended while the log was truncated.
     roles.learner?.connection.lost(reason);
   }
 
@@ -314,8 +316,7 @@ export class Peer {
   }
 
   protected sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
-    const { learner } = this.roles;
-    if (learner === null) return;
+    const learner = learnerOf(this.roles);
     switch (effect.packet) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO":
@@ -358,26 +359,31 @@ export interface Roles {
   learner: LearnerRole | null;
 }
 
+const leaderOf = ({ leader }: Roles): LeaderRole => required(leader, "The peer chart has opened the leader's role.");
+const learnerOf = ({ learner }: Roles): LearnerRole => required(learner, "The peer chart has opened a learner's role.");
+
 /** A state names the handlers of a role only while that role exists. */
 function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
   return {
-    "standalone.appended": (upTo) => roles.standalone!.broadcast.commitUpTo(upTo),
-    "leader.appended": (upTo) => roles.leader!.broadcast!.appended(upTo),
-    "leader.ack": (learner, zxid) => roles.leader!.ack(learner, zxid),
-    "leader.caughtUp": (learner) => roles.leader!.ack(learner, learner.highestAck),
-    "leader.request": (learner, packet) => roles.leader!.request(learner, packet),
-    "leader.ping": (_, packet) => roles.leader!.touched(packet),
-    "leader.revalidate": (learner, packet) => roles.leader!.revalidate(learner, packet),
-    "history.appended": (upTo) => roles.learner!.history!.appended(upTo),
-    "history.proposal": (packet) => roles.learner!.history!.proposal(packet.zxid, roles.learner!.entryOf(packet)),
-    "history.commit": (packet) => roles.learner!.history!.commit(packet.zxid),
-    "history.inform": (packet) => roles.learner!.history!.inform(packet.zxid, roles.learner!.entryOf(packet)),
-    "learner.appended": (upTo) => roles.learner!.broadcast!.appended(upTo),
-    "learner.proposal": (packet) => roles.learner!.broadcast!.proposal(packet.zxid, roles.learner!.entryOf(packet)),
-    "learner.commit": (packet) => roles.learner!.broadcast!.commit(packet.zxid),
-    "learner.inform": (packet) => roles.learner!.broadcast!.inform(packet.zxid, roles.learner!.entryOf(packet)),
-    "learner.ping": (packet) => roles.learner!.pinged(packet.zxid),
-    "learner.sync": () => roles.learner!.synced(),
-    "learner.revalidate": (packet) => roles.learner!.revalidated(packet),
+    "standalone.appended": (upTo) =>
+      required(roles.standalone, "The peer chart has opened the standalone role.").broadcast.commitUpTo(upTo),
+    "leader.appended": (upTo) => leaderOf(roles).serving.broadcast.appended(upTo),
+    "leader.ack": (learner, zxid) => leaderOf(roles).ack(learner, zxid),
+    "leader.caughtUp": (learner) => leaderOf(roles).ack(learner, learner.highestAck),
+    "leader.request": (learner, packet) => leaderOf(roles).request(learner, packet),
+    "leader.ping": (_, packet) => leaderOf(roles).touched(packet),
+    "leader.revalidate": (learner, packet) => leaderOf(roles).revalidate(learner, packet),
+    "history.appended": (upTo) => learnerOf(roles).synchronizing.appended(upTo),
+    "history.proposal": (packet) =>
+      learnerOf(roles).synchronizing.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "history.commit": (packet) => learnerOf(roles).synchronizing.commit(packet.zxid),
+    "history.inform": (packet) => learnerOf(roles).synchronizing.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "learner.appended": (upTo) => learnerOf(roles).serving.appended(upTo),
+    "learner.proposal": (packet) => learnerOf(roles).serving.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "learner.commit": (packet) => learnerOf(roles).serving.commit(packet.zxid),
+    "learner.inform": (packet) => learnerOf(roles).serving.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "learner.ping": (packet) => learnerOf(roles).pinged(packet.zxid),
+    "learner.sync": () => learnerOf(roles).synced(),
+    "learner.revalidate": (packet) => learnerOf(roles).revalidated(packet),
   };
 }

@@ -1,6 +1,6 @@
 /** Queues release what has left them at once: a txn may be as large as a megabyte, and thousands may follow each other. */
 import { expect, test } from "vitest";
-import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { NO_ZXID, type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
 import { areCollected } from "../../testing/support/are-collected.ts";
@@ -28,7 +28,13 @@ test("a leader keeps no committed proposal", async () => {
 
 test("a learner keeps no committed proposal", async () => {
   const nothing = (): void => {};
-  const broadcast = new LearnerBroadcast({ log: nothing, deliver: nothing, ack: nothing, broken: nothing });
+  const broadcast = new LearnerBroadcast({
+    lastDelivered: () => NO_ZXID,
+    log: nothing,
+    deliver: nothing,
+    ack: nothing,
+    broken: nothing,
+  });
   const propose = (_: unknown, at: number): WeakRef<object> => {
     const entry = Buffer.alloc(10);
     broadcast.proposal((at + 1) as Zxid, entry);

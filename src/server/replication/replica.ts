@@ -3,11 +3,12 @@
  * the clients. The roles decide when a txn is committed.
  */
 import type { Comparison } from "../../../spec/suspicion/divergence.ts";
-import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
+import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import { decodeTxn, type Txn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
+import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
 import type { NamespaceSizes, ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Storage } from "../persistence/storage.ts";
@@ -24,7 +25,10 @@ export interface RoleState {
   readonly lastProcessed: Zxid;
   /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
   readonly mostLogBytes: number;
-  /** Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn. */
+  /**
+   * Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn.
+   * @throws JuteError if it is not a txn with this zxid
+   */
   keep(zxid: Zxid, entry: Buffer): Buffer;
   /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
   deliver(zxid: Zxid, entry: Buffer): void;
@@ -55,6 +59,9 @@ export interface ReplicaOptions {
  */
 const SNAPSHOT_SIZE_FACTOR = 0.33;
 
+/** A power of two. If more txns wait for their commit, some are decoded twice. */
+const DECODED_TXNS = 4096;
+
 export class Replica implements RoleState {
   readonly database: Database;
   readonly committedLog: CommittedLog;
@@ -64,6 +71,8 @@ export class Replica implements RoleState {
   readonly #environment: Pick<Environment, "wallMs">;
   readonly #report: Reporter;
   readonly #tracer: Tracer | null;
+  /** Received txns that wait for their commit, by the low bits of their zxids. */
+  readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(DECODED_TXNS).fill(null);
   #digestMismatchTold = false;
   readonly #hasDigest: boolean;
   #since = NO_ZXID;
@@ -92,10 +101,15 @@ export class Replica implements RoleState {
     return Math.max(1 << 20, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
   }
 
-  /** Stores an entry received by a learner. */
-  keep(zxid: Zxid, entry: Buffer): Buffer {
-    this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - timeOfEntry(entry)));
-    return this.committedLog.memory.keep(zxid, entry);
+  /** The entry is decoded now: once logged, one that cannot be read would keep this server from starting. */
+  keep(zxid: Zxid, received: Buffer): Buffer {
+    const entry = this.committedLog.memory.keep(zxid, received);
+    const txn = decodeTxn(entry);
+    if (txn.zxid !== zxid)
+      throw new JuteError("OUT_OF_RANGE", `txn ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`, 0);
+    this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
+    this.#decoded[zxid & (DECODED_TXNS - 1)] = { entry, txn };
+    return entry;
   }
 
   exact(exact: boolean): void {
@@ -123,7 +137,9 @@ export class Replica implements RoleState {
   }
 
   deliver(zxid: Zxid, entry: Buffer): void {
-    const txn = decodeTxn(entry);
+    const decoded = this.#decoded[zxid & (DECODED_TXNS - 1)];
+    this.#decoded[zxid & (DECODED_TXNS - 1)] = null;
+    const txn = decoded?.entry === entry ? decoded.txn : decodeTxn(entry);
     assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
     this.deliverTxn(txn, entry);
   }

@@ -1,5 +1,6 @@
 import { type ServingEffect, type ServingHot, servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { required } from "../../common/assert.ts";
 import type { Charts, RunningChart } from "../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
@@ -34,7 +35,7 @@ export interface ClientServiceOptions extends ServingOptions {
 }
 
 /** A timer whose only purpose is to cause another turn. */
-export const NEXT_TURN = "next turn";
+const NEXT_TURN = "next turn";
 
 /** The chart's hot event. */
 interface ServingFunctions {
@@ -115,12 +116,8 @@ export class ClientService {
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
     this.leases = new Leases(options, this.#connections);
-    this.#openings = new SessionOpening(
-      options,
-      this.#connections,
-      this.leases,
-      this.#requests.orphans,
-      () => this.chart.matches("leaderless.newcomers.waiting") || this.chart.matches("serving.paused.waiting"),
+    this.#openings = new SessionOpening(options, this.#connections, this.leases, this.#requests.orphans, () =>
+      this.chart.hasTag("newcomersWait"),
     );
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
@@ -163,7 +160,7 @@ export class ClientService {
     if (!awaitsFirstFrame[connection.state]) connection.heardMs = nowMs;
     this.memory.traffic += chunk.length;
     this.#options.counters.bytesReceived += chunk.length;
-    if (connection.greeted) connection.decoder.push(chunk);
+    if (connection.handshake.greeted) connection.decoder.push(chunk);
     else this.#openings.greet(connection, chunk);
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
@@ -370,7 +367,7 @@ export class ClientService {
   #perform(effect: ServingEffect): void {
     switch (effect.type) {
       case "requests.open":
-        return this.#serve(this.#role!, effect.newEpoch);
+        return this.#serve(required(this.#role, "Requests go to a role that has started."), effect.newEpoch);
       case "requests.pause":
         this.#openings.suspend();
         return this.#requests.suspend();
@@ -417,7 +414,7 @@ export class ClientService {
   }
 
   #sessionCreated(connection: ClientConnection | undefined): void {
-    if (connection === undefined || !awaitsSession[connection.state] || !connection.createsSession) return;
+    if (connection === undefined || !awaitsSession[connection.state] || !connection.handshake.createsSession) return;
     this.#options.counters.sessionsCreated++;
     this.#confirmed(connection);
   }
@@ -426,7 +423,7 @@ export class ClientService {
     this.#openings.confirm(connection);
     this.#logins.established(connection);
     // The client could not ping while it waited, so its first lease may have run out.
-    if (connection.heardMs > connection.leaseFromMs || this.#holds(connection)) this.#heard(connection);
+    if (connection.heardMs > connection.lease.fromMs || this.#holds(connection)) this.#heard(connection);
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     this.#requests.scheduler.read(connection);
@@ -450,8 +447,7 @@ export class ClientService {
   }
 
   readonly #holds = (connection: ClientConnection): boolean =>
-    this.chart.matches("leaderless.output.held") ||
-    this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
+    this.chart.hasTag("holdsOutput") || this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

@@ -1,5 +1,6 @@
 import type { ServerConnectionHot } from "../../../spec/connection/server-connection.machine.ts";
 import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write.machine.ts";
+import { assert, required } from "../../common/assert.ts";
 import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
@@ -95,7 +96,8 @@ export class Requests implements Executor {
   }
 
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    this.#onRequest[connection.state]!.call(this, connection, bytes, start, end);
+    const handle = required(this.#onRequest[connection.state], "Requests are read only while they are accepted.");
+    handle.call(this, connection, bytes, start, end);
   }
 
   /** A write waits for earlier syncs. Its commit could overtake them, and a read between the two would then see it. */
@@ -179,6 +181,7 @@ export class Requests implements Executor {
     if (sync === undefined) return;
     const { connection, request } = sync;
     if (!this.#step(connection, request, events.SYNCED)) return;
+    assert(connection.queue.syncs > 0, "A sync is counted until it is complete.");
     connection.queue.syncs--;
     this.nowMs = this.#options.environment.monotonicMs();
     this.advance(connection);
@@ -231,7 +234,7 @@ export class Requests implements Executor {
   }
 
   #write(connection: ClientConnection, request: PendingRequest): void {
-    if (connection.mayBeAbandoned) {
+    if (connection.handshake.mayBeAbandoned) {
       // A client that is still there learns the present zxid from the answer, so its next connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
       return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
@@ -299,11 +302,9 @@ export class Requests implements Executor {
   }
 
   #shift(connection: ClientConnection): void {
-    const { queue } = connection;
-    this.scheduler.dequeued(queue.head!);
+    this.scheduler.dequeued(connection.queue.shift());
     this.#options.counters.outstanding--;
     connection.counters.outstanding--;
-    queue.shift();
   }
 
   /** Adds a write or a sync, which the ensemble will answer. */
@@ -312,7 +313,7 @@ export class Requests implements Executor {
     else this.#options.counters.writes++;
     this.scheduler.submitted(connection, request);
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
-    request.authInfo = connection.authInfo;
+    request.authInfo = connection.login.authInfo;
     this.#push(connection, request);
     this.#step(connection, request, request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED);
     if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
@@ -337,7 +338,7 @@ export class Requests implements Executor {
   #perform(connection: ClientConnection, request: PendingRequest, effect: ForwardedWriteEffect): void {
     switch (effect.type) {
       case "request.submit":
-        return this.#forward(connection, request, this.#upstream!);
+        return this.#forward(connection, request, required(this.#upstream, "Requests are forwarded only to a role."));
       case "connection.end":
         return this.#connections.end(connection);
       case "orphan.remember":

@@ -23,8 +23,7 @@ export class VirtualClock {
 
   after(delayMs: number, run: () => void): Happening {
     const happening = { atMs: this.nowMs + Math.max(0, delayMs), order: this.#order++, run, cancelled: false };
-    this.#heap.push(happening);
-    this.#up(this.#heap.length - 1);
+    this.#push(happening);
     return happening;
   }
 
@@ -48,33 +47,24 @@ export class VirtualClock {
     const heap = this.#heap;
     const last = heap.pop() as Happening;
     if (heap.length === 0) return;
-    heap[0] = last;
-    this.#down(0);
+    let at = 0;
+    for (let child = 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++;
+      if (!before(heap[child]!, last)) break;
+      heap[at] = heap[child]!;
+      at = child;
+    }
+    heap[at] = last;
   }
 
-  #up(from: number): void {
+  #push(happening: Happening): void {
     const heap = this.#heap;
-    let at = from;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (!before(heap[at] as Happening, heap[parent] as Happening)) return;
-      [heap[at], heap[parent]] = [heap[parent] as Happening, heap[at] as Happening];
+    let at = heap.length;
+    for (let parent = (at - 1) >> 1; at > 0 && before(happening, heap[parent]!); parent = (at - 1) >> 1) {
+      heap[at] = heap[parent]!;
       at = parent;
     }
-  }
-
-  #down(from: number): void {
-    const heap = this.#heap;
-    let at = from;
-    for (;;) {
-      let least = at;
-      for (const child of [2 * at + 1, 2 * at + 2]) {
-        if (child < heap.length && before(heap[child] as Happening, heap[least] as Happening)) least = child;
-      }
-      if (least === at) return;
-      [heap[at], heap[least]] = [heap[least] as Happening, heap[at] as Happening];
-      at = least;
-    }
+    heap[at] = happening;
   }
 }
 

@@ -1,9 +1,12 @@
 /**
  * A `RoleWorld` for tests of single roles: a real tree and committed log, a clock, and parts that the test can replace.
  */
+
+import { type PeerStateName, peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { Report } from "../../common/io/environment.ts";
+import { Timers } from "../../common/io/timers.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
 import { CommittedLog } from "../../server/replication/committed-log.ts";
 import { PacketLink } from "../../server/replication/packet-link.ts";
@@ -58,7 +61,7 @@ export class TestRoleWorld {
         listen: nothing,
         unlisten: nothing,
       },
-      charts: new ChartRunners({ timer: nothing, unexpected: nothing, stepped: nothing }),
+      charts: new ChartRunners({ timers: new Timers(nothing), unexpected: nothing, stepped: nothing }),
       parts: ROLE_PARTS,
       counters,
       report,
@@ -76,13 +79,18 @@ export class TestRoleWorld {
 /**
  * Replaces the peer chart: remains in one of a leader's states, has the hot events `hot`, and only records its inputs.
  */
-export function restingPeer(state: string, told: (event: object) => void = nothing, hot: object = {}): PeerChart {
+export function restingPeer(
+  state: PeerStateName,
+  told: (event: object) => void = nothing,
+  hot: object = {},
+): PeerChart {
   return {
     done: false,
     hot,
     state,
     context: { acceptedEpoch: 0, newEpoch: 1 },
-    matches: (path: string) => state === path || state.startsWith(`${path}.`),
+    matches: peerStates.matches.bind(null, state),
+    hasTag: peerStates.hasTag.bind(null, state),
     send: told,
   } as unknown as PeerChart;
 }

@@ -7,6 +7,7 @@ import { assert } from "../../common/assert.ts";
 import { ChartRunners, type Charts } from "../../common/charts/chart-runners.ts";
 import type { Environment, Report } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
+import { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../common/protocol/txn.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
@@ -68,7 +69,7 @@ export class FakeTime implements Environment {
 /** For a service whose clock stands still. An event that a chart does not expect is an error. */
 export const chartsWithoutTimers = (): Charts =>
   new ChartRunners({
-    timer: () => {},
+    timers: new Timers(() => {}),
     stepped: () => {},
     unexpected: (chart, state, event) => assert(false, `${chart} does not expect ${event} in ${state}.`),
   });

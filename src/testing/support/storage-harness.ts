@@ -3,6 +3,7 @@
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Report } from "../../common/io/environment.ts";
+import { Timers } from "../../common/io/timers.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
@@ -99,7 +100,7 @@ export class StorageHarness {
         wallMs: () => BEGINNING_MS,
         random,
       },
-      pacing: { timer: () => this.pauses++, turn: () => ({ index: 0, count: 1 }) },
+      pacing: { timers: new Timers(() => this.pauses++), turn: () => ({ index: 0, count: 1 }) },
       config: { ...SMALL_STORAGE, ...config },
     });
     disk.attach((input) => this.storage.disk.input(input));

@@ -22,9 +22,8 @@ export function serverStatus(world: LabWorld, id: number): ServerStatus {
   if (world.paused.has(id)) return { kind: "paused", word: "paused", history };
   const mode = server.view.mode();
   if (mode === "leader" || mode === "follower") return { kind: mode, word: mode, history };
-  const { state } = server.member.peer;
-  if (state.startsWith("looking")) return { kind: "looking", word: "looking", history };
-  if (state.startsWith("recovering") || state.startsWith("settling")) return { kind: "joining", word: state, history };
-  // The phase: discovery, synchronization.
-  return { kind: "joining", word: state.split(".")[1] ?? state, history };
+  const { peer } = server.member;
+  if (peer.matches("looking")) return { kind: "looking", word: "looking", history };
+  // With a role, the phase: discovery, synchronization.
+  return { kind: "joining", word: server.view.peerState().replace(/.* - /, ""), history };
 }

@@ -1,4 +1,6 @@
 /** The first sentence for an operator: who leads, since when, and why the last election took place. */
+
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { Step } from "../../common/incidents/chart-history.ts";
 import { isSilence } from "../../common/incidents/incidents.ts";
 import { clause, DID } from "../../common/incidents/sentences.ts";
@@ -121,5 +123,8 @@ function isVoteOf(server: number, { sent, peer, name }: Heard): boolean {
 function isEnd({ chart, from, to }: Step): boolean {
   if (chart !== "peer") return false;
   // The server left a role, or found no leader after its start.
-  return (to.startsWith("settling") && from !== to) || (from === "recovering" && to.startsWith("looking"));
+  return (
+    (peerStates.matches(to, "settling") && from !== to) ||
+    (peerStates.matches(from, "recovering") && peerStates.matches(to, "looking"))
+  );
 }

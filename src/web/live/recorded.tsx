@@ -1,6 +1,7 @@
 /** Replays a recorded outage step by step. `zoetrope explain --page` writes this page. */
 
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { filmAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ServerStory } from "../player/server-story.tsx";
@@ -134,6 +135,6 @@ export function Recorded({ atlas, recording }: { readonly atlas: Atlas; readonly
 /** Class of a card, by the peer chart's state. */
 function kindOf(state: string | undefined): string {
   if (state === undefined) return "down";
-  if (state === "leading.broadcast" || state === "standalone") return "leader";
-  return /^(following|observing)\.broadcast/.test(state) ? "follower" : "joining";
+  if (peerStates.matches(state, "leading.broadcast") || peerStates.matches(state, "standalone")) return "leader";
+  return peerStates.hasTag(state, "established") ? "follower" : "joining";
 }

@@ -3,8 +3,12 @@
  * sockets.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ClientConnectionEvent } from "../../../../spec/connection/client-connection.machine.ts";
+import type {
+  ClientConnectionEvent,
+  clientConnectionMachine,
+} from "../../../../spec/connection/client-connection.machine.ts";
 import type { SessionId } from "../../../../spec/vocabulary.ts";
+import { CLIENT_PHASES } from "../../../../src/client/connection/client-phase.ts";
 import { ConnectionCore } from "../../../../src/client/connection/connection-core.ts";
 import { frame, Request } from "../../../../src/client/connection/request.ts";
 import type { ClientIoEffect } from "../../../../src/client/io.ts";
@@ -122,7 +126,7 @@ export class ClientRig extends RecordingRig {
     return `${this.#asked.length > 0 ? "asked" : ""} ${this.#probe === null ? "" : "probing"}`;
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  cause(event: EventObject, chart: Reference<typeof clientConnectionMachine>): string | null {
     this.#logsIn = chart.state === "connecting.loggingIn";
     const send = ChartRunner.prototype.send;
     const seen: EventObject[] = [];
@@ -337,7 +341,7 @@ export class ClientRig extends RecordingRig {
 
   // --- expected outputs
 
-  expected(effect: ChartEffect, chart: Reference): readonly string[] {
+  expected(effect: ChartEffect, chart: Reference<typeof clientConnectionMachine>): readonly string[] {
     switch (effect.type) {
       case "socket.open":
         this.#hasSocket = true;
@@ -384,7 +388,7 @@ export class ClientRig extends RecordingRig {
         return ran ? ["expiry off"] : [];
       }
       case "state.announce":
-        return [`state ${STATES[chart.state.split(".")[0] as string]}`];
+        return [`state ${STATES[CLIENT_PHASES.find((phase) => chart.matches(phase))!]}`];
       default:
         return [];
     }

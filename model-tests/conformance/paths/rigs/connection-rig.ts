@@ -3,7 +3,10 @@
  * outputs the server's answers.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ServerConnectionEvent } from "../../../../spec/connection/server-connection.machine.ts";
+import type {
+  ServerConnectionEvent,
+  serverConnectionMachine,
+} from "../../../../spec/connection/server-connection.machine.ts";
 import type { SessionId } from "../../../../spec/vocabulary.ts";
 import { connectionTable, isServed } from "../../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../../src/server/requests/connection/connections.ts";
@@ -74,7 +77,7 @@ export class ConnectionRig extends RecordingRig {
     return ["PAUSED", "FLUSHED", "RESUMED", "IDENTITY_REQUIRED"].includes(type);
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  cause(event: EventObject, chart: Reference<typeof serverConnectionMachine>): string | null {
     if (chart.state === "draining" && (event.type === "SILENT" || event.type === "ROLE_ENDED")) {
       return "its last words are handed over first, and it is closed";
     }

@@ -10,6 +10,7 @@ import {
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import {
   ElectionDecoder,
@@ -121,11 +122,11 @@ export class ElectionRig extends RecordingRig {
     this.#variant = variant;
     this.#voice = new IsolatedElectionRole(variant, {
       effects: () => this.#effects,
-      timer: (id, delayMs) => {
+      timers: new Timers((id, delayMs) => {
         if (delayMs === null) this.#armed.delete(id);
         else this.#armed.add(id);
         this.outputs.push(`timer ${id} ${delayMs ?? "off"}`);
-      },
+      }),
       unexpected: (_chart, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
       outvoted: () => this.outputs.push("outvoted"),
       elected: (leader) => this.outputs.push(`decided ${leader}`),

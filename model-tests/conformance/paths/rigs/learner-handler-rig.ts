@@ -1,10 +1,12 @@
 /** The learner-handler chart in a real LeaderRole: inputs are one learner's packets, outputs are packets and facts. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { LearnerHandlerContext, LearnerHandlerEvent } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import type { Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
@@ -79,11 +81,11 @@ export class LearnerHandlerRig extends RecordingRig {
       links: { ...NO_LINKS, close: ({ socket }) => void this.outputs.push(`destroy ${socket}`) },
       clients: NO_CLIENTS,
       charts: new ChartRunners({
-        timer: (id, delayMs) => {
+        timers: new Timers((id, delayMs) => {
           if (delayMs === null) this.#armed.delete(id);
           else this.#armed.add(id);
           if (!id.endsWith(":history")) this.outputs.push(`timer ${id} ${delayMs ?? "off"}`);
-        },
+        }),
         unexpected: (_chart, state, event) => void this.outputs.push(`unexpected ${event} in ${state}`),
         stepped: (chart, _from, event, to) => {
           if (chart === NAME && event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
@@ -100,7 +102,7 @@ export class LearnerHandlerRig extends RecordingRig {
   }
 
   /** Replaces the peer chart: records its inputs, and has no hot events. */
-  #peerChart(state: string): PeerChart {
+  #peerChart(state: PeerStateName): PeerChart {
     const asked = (_: object, type: string): undefined => void this.outputs.push(`asked ${type}`);
     const told = (event: object): void => {
       const { type, ...payload } = event as PeerEvent;
@@ -137,7 +139,7 @@ export class LearnerHandlerRig extends RecordingRig {
     const role = this.#role;
     if ((event.type as string).startsWith("xstate.after")) {
       if (!this.#armed.delete(`${NAME}:${event.type}`)) return "that timer does not run";
-      role.timer(`${NAME}:${event.type}`);
+      this.#test.world.charts.timers.fire(`${NAME}:${event.type}`);
       return null;
     }
     switch (event.type) {
@@ -176,7 +178,7 @@ export class LearnerHandlerRig extends RecordingRig {
         return null;
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
-        while (this.#armed.delete(id)) role.timer(id);
+        while (this.#armed.delete(id)) this.#test.world.charts.timers.fire(id);
         return this.steps.length > 0 ? null : "it was sent in the same breath as the plan";
       }
       case "LEARNER_SILENT":

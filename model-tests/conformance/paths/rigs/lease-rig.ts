@@ -2,6 +2,7 @@
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import { type LeaseEvent, leaseRenewalMachine } from "../../../../spec/serving/lease-renewal.machine.ts";
 import { compileTable, UNEXPECTED } from "../../../../src/common/charts/compiled-table.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../../../src/server/requests/connection/connection-table.ts";
 import { connectFrame, request } from "../../../../src/testing/support/raw-client.ts";
@@ -34,7 +35,7 @@ export class LeaseRig extends RecordingRig {
   constructor() {
     super();
     const charts = Object.assign(chartsWithoutTimers(), {
-      timer: (_: string, ms: number | null) => this.#setTimer(ms),
+      timers: new Timers((_: string, ms: number | null) => this.#setTimer(ms)),
     });
     this.#server = Object.assign(new StandaloneServer({}, null, charts, false), {
       renew: (sessions: readonly ClientConnection[]) => this.#reported(sessions),
@@ -63,7 +64,7 @@ export class LeaseRig extends RecordingRig {
   }
 
   get #isChecking(): boolean {
-    return table.states[this.#server.service.leases.state]!.endsWith(".checking");
+    return table.next(this.#server.service.leases.state, table.events.CLIENTS_REMAIN) !== UNEXPECTED;
   }
 
   mood(): string {
@@ -107,7 +108,7 @@ export class LeaseRig extends RecordingRig {
         server.time.ms += 100;
         service.data(client.socket, request(-2, ...ping), []);
         if (type === "REPORT_DUE") service.leases.tick();
-        if ((client.leaseFromMs === this.#nowMs) !== (server.mode === "standalone"))
+        if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone"))
           this.outputs.push(
             `wrong a ${server.mode} ${server.mode === "standalone" ? "does not renew" : "renews"} a lease`,
           );
@@ -144,11 +145,11 @@ export class LeaseRig extends RecordingRig {
 
   #confirm(): string | null {
     if (this.#report === null) this.outputs.push("wrong the chart expects a confirmation of nothing");
-    const alive = this.#report?.filter(([client]) => this.#nowMs < client.leaseFromMs + client.timeoutMs) ?? [];
+    const alive = this.#report?.filter(([client]) => this.#nowMs < client.lease.fromMs + client.timeoutMs) ?? [];
     this.#report = null;
     this.#waitsSinceMs = NEVER;
     this.#server.service.renewed();
-    if (alive.some(([client, heardMs]) => client.leaseFromMs !== heardMs))
+    if (alive.some(([client, heardMs]) => client.lease.fromMs !== heardMs))
       this.outputs.push("wrong a lease is not extended");
     return null;
   }
@@ -160,15 +161,15 @@ export class LeaseRig extends RecordingRig {
     const after = this.#clients;
     for (const client of before) {
       const isDue = this.#deadlineOf(client) <= this.#nowMs;
-      const hasSession = this.#nowMs < client.leaseFromMs + client.timeoutMs;
+      const hasSession = this.#nowMs < client.lease.fromMs + client.timeoutMs;
       if (!after.includes(client) && !isDue && hasSession) this.outputs.push("wrong a client is sent away early");
     }
     return null;
   }
 
   /** Decision 9: after half of the timeout, if the leader has not answered for a sixth of it. */
-  #deadlineOf({ leaseFromMs, timeoutMs }: ClientConnection): number {
-    return Math.max(leaseFromMs + timeoutMs / 2, this.#waitsSinceMs + timeoutMs / 6);
+  #deadlineOf({ lease, timeoutMs }: ClientConnection): number {
+    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + timeoutMs / 6);
   }
 
   /** Whatever the chart says, a client with a deadline needs a check that comes in time. */

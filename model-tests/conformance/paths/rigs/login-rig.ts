@@ -1,6 +1,6 @@
 /** The login chart in a real QuorumLogin: inputs are the bytes of the other end, outputs are packets and effects. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { LoginEvent, LoginSettings } from "../../../../spec/ensemble/login.machine.ts";
+import type { LoginEvent, LoginSettings, loginMachine } from "../../../../spec/ensemble/login.machine.ts";
 import { QUORUM_LOGIN, writeChallenge } from "../../../../src/common/protocol/digest-md5.ts";
 import { QuorumAuthStatus, writeQuorumAuthPacket } from "../../../../src/common/protocol/quorum/quorum-auth-packet.ts";
 import { type LoginInput, type LoginOutput, QuorumLogin } from "../../../../src/server/auth/quorum-login.ts";
@@ -52,7 +52,7 @@ export class LoginRig extends RecordingRig {
     this.#login.chart.onTransition = (_, event, to) => this.steps.push({ event, to });
   }
 
-  cause(event: EventObject, { state }: Reference): string | null {
+  cause(event: EventObject, { state }: Reference<typeof loginMachine>): string | null {
     const input = event.type.startsWith("xstate.after.")
       ? ({ type: "TIMER_FIRED", id: `login:${event.type}` } as const)
       : this.#inputFor(event as LoginEvent, state);

@@ -1,9 +1,10 @@
 /** The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets and timers. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ObservedServerEvent } from "../../../../spec/ensemble/observed-server.machine.ts";
+import type { ObservedServerEvent, observedServerMachine } from "../../../../spec/ensemble/observed-server.machine.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import type { Effect, Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "../../../../src/server/replication/observer/observed-server.ts";
@@ -59,7 +60,7 @@ export class ObservedServerRig extends RecordingRig {
         syncLimitTicks: 5,
       },
       charts: new ChartRunners({
-        timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+        timers: new Timers((id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`)),
         unexpected: (_, state, event) => out(`unexpected ${event} in ${state}`),
         stepped: (_, from, event, to) => from !== "" && this.steps.push({ event, to }),
       }),
@@ -81,7 +82,7 @@ export class ObservedServerRig extends RecordingRig {
     });
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  cause(event: EventObject, chart: Reference<typeof observedServerMachine>): string | null {
     // No follower is avoided any longer; observed-server.test.ts checks those times.
     this.#nowMs += 1_000_000;
     if (event.type.startsWith("xstate.after.")) {
@@ -93,7 +94,7 @@ export class ObservedServerRig extends RecordingRig {
     return obstacle;
   }
 
-  #cause(event: ObservedServerEvent, { state, context }: Reference): void {
+  #cause(event: ObservedServerEvent, { state, context }: Reference<typeof observedServerMachine>): void {
     const observed = this.#observed;
     const { usesFollowers, impatient } = context;
     switch (event.type) {
@@ -147,12 +148,13 @@ export class ObservedServerRig extends RecordingRig {
   }
 }
 
-function obstacleTo(event: ObservedServerEvent, { state, context }: Reference): string | null {
+function obstacleTo(event: ObservedServerEvent, chart: Reference<typeof observedServerMachine>): string | null {
+  const { context } = chart;
   const { usesFollowers, hasObserved, impatient } = context;
   if (event.type === "CHOSEN" && event.follower !== null && (!usesFollowers || impatient))
     return "only the leader is tried";
   if (event.type !== "LEADERLESS") return null;
-  const connects = !usesFollowers || state.startsWith("seeking");
+  const connects = !usesFollowers || chart.matches("seeking");
   const delayMs = (hasObserved ? ELECTION_DELAY_MS : 0) + (connects ? RECONNECT_DELAY_MS : 0);
   return [0, delayMs].includes(event.look.delayMs) ? null : "another delay applies";
 }

@@ -4,13 +4,12 @@ import type { ReconfigEvent } from "../../../../spec/ensemble/reconfig.machine.t
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { type Epoch, type LearnerKind, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import { errorName } from "../../../../src/common/protocol/error-codes.ts";
 import { membershipText, parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import {
-  LiveReconfiguration,
-  type LiveReconfigurationOptions,
-} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import type { Peer } from "../../../../src/server/replication/peer.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
@@ -41,7 +40,7 @@ export class ReconfigRig extends RecordingRig {
   readonly #membership: EnsembleMembership;
   readonly #live: LiveReconfiguration;
   readonly #replica = { database: { configText: null, setConfigText: nothing }, reconfigured: (_: string) => {} };
-  readonly #member;
+  #uncommittedConfiguration: string | null = null;
   #role = "";
   #counter = 0;
   /** The last MEMBERSHIP_CHANGED that the peer chart got. */
@@ -50,8 +49,8 @@ export class ReconfigRig extends RecordingRig {
   constructor() {
     super();
     const out = (text: string): void => void this.outputs.push(`out ${text}`);
-    this.#member = {
-      peer: {
+    const peer = {
+      chart: {
         context: { currentEpoch: EPOCH },
         matches: (state: string) => state === this.#role,
         send: (event: { type: string; quorum: QuorumConfig; successor: ServerId }) => {
@@ -63,10 +62,7 @@ export class ReconfigRig extends RecordingRig {
         leader: { isFollowedBy: () => true },
         learner: { connection: { lost: () => out(`leave as ${this.#told.kind}`) } },
       },
-      appliesUncommitted: false,
-      uncommittedConfiguration: null as string | null,
-      ports: { update: nothing },
-      election: null,
+      uncommitted: [],
     };
     this.#membership = new EnsembleMembership(
       parseMembership(this.#configuration("participant"))!,
@@ -90,9 +86,12 @@ export class ReconfigRig extends RecordingRig {
       report: nothing,
       membership: this.#membership,
       membershipChanged: nothing,
-      member: this.#member as unknown as LiveReconfigurationOptions["member"],
+      ports: { update: nothing },
+      peer: () => peer as unknown as Peer,
+      uncommittedConfiguration: () => this.#uncommittedConfiguration,
+      quorumChanged: nothing,
       charts: new ChartRunners({
-        timer: (id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+        timers: new Timers((id, delayMs) => this.outputs.push(`timer ${id} ${delayMs ?? "off"}`)),
         unexpected: (_, state, event) => out(`unexpected ${event} in ${state}`),
         stepped: (_, from, event, to) => from !== "" && this.steps.push({ event, to }),
       }),
@@ -127,7 +126,7 @@ export class ReconfigRig extends RecordingRig {
         return live.proposed(textOf(event.next));
       case "LOADED":
       case "ROLE_ENDED":
-        this.#member.uncommittedConfiguration = event.next && textOf(event.next);
+        this.#uncommittedConfiguration = event.next && textOf(event.next);
         return void (event.type === "LOADED" ? live.forRoles.recovered(null) : live.forRoles.roleEnded());
       case "APPLIED":
         this.#role = ROLES[event.role];

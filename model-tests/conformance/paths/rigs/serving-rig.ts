@@ -2,10 +2,11 @@
  * The serving chart in a real ClientService. What the chart does is seen on a client that reads after each step.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ServingEvent } from "../../../../spec/serving/serving.machine.ts";
+import type { ServingEvent, servingMachine } from "../../../../spec/serving/serving.machine.ts";
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import type { Effects } from "../../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../../src/common/protocol/txn.ts";
 import type { RawClient } from "../../../../src/testing/support/raw-client.ts";
@@ -36,7 +37,9 @@ export class ServingRig extends RecordingRig {
     super();
     let recording = false;
     const charts = new ChartRunners({
-      timer: (id, delayMs) => id.startsWith("serving:") && this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+      timers: new Timers(
+        (id, delayMs) => id.startsWith("serving:") && this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+      ),
       unexpected: (_, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
       stepped: (_, __, event, to) => recording && this.steps.push({ event, to }),
     });
@@ -44,7 +47,7 @@ export class ServingRig extends RecordingRig {
     recording = true;
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  cause(event: EventObject, chart: Reference<typeof servingMachine>): string | null {
     const server = this.#server;
     const { state } = chart;
     // Each event meets a client with a session, if the state admits one.

@@ -3,7 +3,10 @@
  * servers are frozen, and run only until they have caused the event that the path asks for.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { TransferEvent } from "../../../../spec/ensemble/leadership-transfer.machine.ts";
+import type {
+  leadershipTransferMachine,
+  TransferEvent,
+} from "../../../../spec/ensemble/leadership-transfer.machine.ts";
 import { MAX_COUNTER, makeZxid, type ServerId, type SessionId } from "../../../../spec/vocabulary.ts";
 import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
@@ -101,7 +104,7 @@ export class TransferRig extends RecordingRig {
     return `${this.#primary !== null} ${this.#isFollowed}`;
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  cause(event: EventObject, chart: Reference<typeof leadershipTransferMachine>): string | null {
     const reason = this.#provoke(event as TransferEvent, chart);
     if (reason !== null) return reason;
     const happened = (): boolean => this.steps.some((step) => step.event.type === event.type);
@@ -111,7 +114,7 @@ export class TransferRig extends RecordingRig {
     return happened() ? null : "the servers do not cause it now";
   }
 
-  #provoke(event: TransferEvent, chart: Reference): string | null {
+  #provoke(event: TransferEvent, chart: Reference<typeof leadershipTransferMachine>): string | null {
     const leader = this.#leader;
     const primary = this.#primary;
     switch (event.type) {
@@ -119,16 +122,16 @@ export class TransferRig extends RecordingRig {
         if (primary === null) return "this server does not lead: the objection would be another one";
         if (event.objection === null && !this.#isFollowed) return "the successor does not follow";
         if (primary.broadcast.exhausted) return "the epoch has no zxids left";
-        if (chart.state.includes("idle")) this.#write();
+        if (chart.matches("running.transfer.idle")) this.#write();
         leader.input({ type: event.type, successor: event.successor });
         return null;
       case "STOP":
-        if (chart.state.includes("idle") && this.#dispensable && this.#isFollowed)
+        if (chart.matches("running.transfer.idle") && this.#dispensable && this.#isFollowed)
           return "the leader would choose its successor itself";
         leader.input(event);
         return null;
       case "LEADER_FOUND":
-        return chart.state.includes("paused") ? "the steps of the transfer come first" : null;
+        return chart.matches("running.transfer.paused") ? "the steps of the transfer come first" : null;
       case "COUNTER_EXHAUSTED": {
         // As after four billion writes.
         const last = makeZxid(1, MAX_COUNTER);
@@ -145,7 +148,7 @@ export class TransferRig extends RecordingRig {
         this.#world.server(1).crash(false);
         return null;
       case "QUORUM_UNREACHABLE":
-        if (chart.state.includes("paused")) return "the loss of the successor comes first";
+        if (chart.matches("running.transfer.paused")) return "the loss of the successor comes first";
         for (const id of [1, 2]) this.#world.server(id).crash(false);
         return null;
       case "CLIENTS_DISCONNECTED":
@@ -223,7 +226,7 @@ export class TransferRig extends RecordingRig {
     return [];
   }
 
-  expected({ type }: ChartEffect, chart: Reference): readonly string[] {
+  expected({ type }: ChartEffect, chart: Reference<typeof leadershipTransferMachine>): readonly string[] {
     switch (type) {
       case "requests.pause":
         this.#lastSent = false;

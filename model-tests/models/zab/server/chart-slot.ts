@@ -4,8 +4,10 @@
  */
 
 import type { AnyStateMachine, ContextFrom, EventFromLogic } from "xstate";
+import type { LeavesOf, StateOf, TagOf } from "../../../../spec/chart-states.ts";
 import type { ChartRole, Charts, RunningChart } from "../../../../src/common/charts/chart-runners.ts";
 import type { HotFunctions } from "../../../../src/common/charts/hot-handlers.ts";
+import { Timers } from "../../../../src/common/io/timers.ts";
 import type { ChartMachine, ChartState, TimerFired } from "../../../checker/chart-machine.ts";
 
 type Handlers = Readonly<Record<string, (...input: unknown[]) => unknown>>;
@@ -43,7 +45,7 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> i
     return this.#machine.state(this.#id);
   }
 
-  get state(): string {
+  get state(): LeavesOf<M> {
     return this.#machine.path(this.#id);
   }
 
@@ -76,8 +78,12 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> i
     return functions as HotFunctions<Functions>;
   }
 
-  matches(path: string): boolean {
+  matches(path: StateOf<M>): boolean {
     return this.#machine.matches(this.#id, path);
+  }
+
+  hasTag(tag: TagOf<M>): boolean {
+    return this.#machine.hasTag(this.#id, tag);
   }
 
   start(): void {
@@ -128,6 +134,7 @@ export class StoredCharts implements Charts {
    * Timers of roles, as opposed to charts. Their duration does not affect any property, so they fire in the same step.
    */
   readonly due: string[] = [];
+  readonly timers = new Timers((id, delayMs) => delayMs !== null && this.due.push(id));
 
   /** `machines`: by the id of the chart, which may be a variant. */
   constructor(
@@ -159,9 +166,5 @@ export class StoredCharts implements Charts {
     });
     this.#slots.set(role.name, slot);
     return slot as unknown as RunningChart<M, Functions>;
-  }
-
-  timer(id: string, delayMs: number | null): void {
-    if (delayMs !== null) this.due.push(id);
   }
 }

@@ -217,7 +217,7 @@ export class Member {
   /** Timers of transfers and admissions. The states between their slices are covered by the replay models. */
   #fireTimers(): void {
     const { due } = this.charts;
-    for (let id = due.shift(); id !== undefined; id = due.shift()) this.peer.roles.leader?.timer(id);
+    for (let id = due.shift(); id !== undefined; id = due.shift()) this.charts.timers.fire(id);
   }
 
   #finishOne(): void {

@@ -123,23 +123,13 @@ export class ChangingMembers implements Members {
       report: nothing,
       membership: this.#configurations,
       membershipChanged: nothing,
-      member: {
-        get peer() {
-          return member.peer.chart;
-        },
-        get roles() {
-          return member.peer.roles;
-        },
-        get appliesUncommitted() {
-          return member.peer.uncommitted.length > 0;
-        },
-        get uncommittedConfiguration() {
-          const change = lastChange(txnsOf(member.peer.uncommitted));
-          return change === undefined ? null : textOfChange(change);
-        },
-        election: null,
-        ports: { update: nothing },
+      ports: { update: nothing },
+      peer: () => member.peer,
+      uncommittedConfiguration: () => {
+        const change = lastChange(txnsOf(member.peer.uncommitted));
+        return change === undefined ? null : textOfChange(change);
       },
+      quorumChanged: nothing,
       charts: member.charts,
     });
   }

@@ -1,6 +1,7 @@
 /** A server as the properties see it (spec/invariants/zab-view.ts). */
 
 import type { Phase, ServerView } from "../../../../spec/invariants/zab-view.ts";
+import { type PeerStateName, peerStates } from "../../../../spec/peer/peer.machine.ts";
 import { type PeerContext, standing } from "../../../../spec/peer/setup.ts";
 import { type Epoch, NO_EPOCH } from "../../../../spec/vocabulary.ts";
 import { parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
@@ -11,10 +12,14 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
   const { self, disk, tree, window } = state;
   const path = charts.peer.path(charts.peer.parts.snapshots.intern(state.peer));
   const context = state.peer.context as PeerContext;
-  const role = path.startsWith("leading") ? "leading" : path.startsWith("following") ? "following" : "none";
+  const role = peerStates.matches(path, "leading")
+    ? "leading"
+    : peerStates.matches(path, "following")
+      ? "following"
+      : "none";
   const durable = new parts.Disk(disk, charts.recovery).peek();
   const pending = [...disk.writing, ...disk.gathered];
-  const tells = path.startsWith("looking") || path.includes("discovery");
+  const tells = peerStates.matches(path, "looking") || phaseOf(path) === "discovery";
   return {
     self,
     role: state.stopped ? "none" : role,
@@ -40,9 +45,9 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
 const versionIn = (configuration: string): number => parseMembership(configuration)?.version ?? 0;
 
 function phaseOf(path: string): Phase {
-  const [role, phase] = path.split(".");
-  if (role === "leading" || role === "following") return phase as Phase;
-  return role === "failed" ? "stopped" : "looking";
+  for (const phase of ["discovery", "synchronization", "broadcast"] as const)
+    if (peerStates.matches(path, `leading.${phase}`) || peerStates.matches(path, `following.${phase}`)) return phase;
+  return peerStates.matches(path, "failed") ? "stopped" : "looking";
 }
 
 const BRINGING: Readonly<Record<string, ServerView["bringing"]>> = {
@@ -51,4 +56,4 @@ const BRINGING: Readonly<Record<string, ServerView["bringing"]>> = {
   "following.synchronization.persistingSnapshot": "snapshot",
   "following.synchronization.persistingSnapshotThenLogging": "snapshot",
   "following.synchronization.loggingHistory": "history",
-};
+} as const satisfies Partial<Record<PeerStateName, unknown>>;

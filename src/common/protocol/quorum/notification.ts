@@ -131,6 +131,8 @@ export class ElectionDecoder {
   #stage: "version" | "sid" | "addresses" | "length" | "notification";
   #sid = 0;
   #wanted = 8;
+  /** A heartbeat that repeats this one is returned as the same object. */
+  #lastBeat: { readonly frame: Buffer; readonly message: ElectionMessage } | null = null;
   #refused: JuteError | null = null;
 
   constructor(side: "acceptor" | "initiator") {
@@ -204,8 +206,13 @@ export class ElectionDecoder {
   #notification(reader: JuteReader): ElectionMessage {
     try {
       const { bytes, start, end } = this.#queue;
-      if (reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK)
-        return { type: "HEARTBEAT", heartbeat: readHeartbeat(reader) };
+      if (reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK) {
+        if (this.#lastBeat?.frame.compare(bytes, start, end) !== 0) {
+          const message = { type: "HEARTBEAT", heartbeat: readHeartbeat(reader) } as const;
+          this.#lastBeat = { frame: Buffer.from(bytes.subarray(start, end)), message };
+        }
+        return this.#lastBeat.message;
+      }
       reader.reset(bytes, start, end);
       return { type: "NOTIFICATION", notification: readNotification(reader) };
     } catch (error) {

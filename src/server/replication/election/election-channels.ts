@@ -104,6 +104,7 @@ export class ElectionChannels {
   /** The latest message for each peer, sent again whenever a channel to it is opened. */
   readonly #latest = new Map<ServerId, Buffer>();
   readonly #writer = new JuteWriter();
+  #lastBeat: { readonly heartbeat: Heartbeat; readonly bytes: Buffer } | null = null;
   /** Number of messages from each peer since `#countedFromMs`. */
   readonly #counts = new Map<ServerId, number>();
   #countedFromMs = 0;
@@ -129,12 +130,15 @@ export class ElectionChannels {
       this.#unansweredMs.set(socket, this.#options.nowMs());
   }
 
-  /** Does nothing without a channel. */
+  /** Does nothing without a channel. The same object is encoded only once. */
   beat(to: ServerId, heartbeat: Heartbeat): void {
     const socket = this.#channels.get(to);
     if (socket === undefined) return;
-    writeHeartbeat(this.#writer, heartbeat);
-    this.#options.write(socket, this.#writer.take());
+    if (this.#lastBeat?.heartbeat !== heartbeat) {
+      writeHeartbeat(this.#writer, heartbeat);
+      this.#lastBeat = { heartbeat, bytes: this.#writer.take() };
+    }
+    this.#options.write(socket, this.#lastBeat.bytes);
   }
 
   /** The servers to which there is a channel. */

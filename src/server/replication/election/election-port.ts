@@ -79,12 +79,12 @@ export class ElectionPort implements RoleNotifications {
     return this.channels.reaches(peer) && this.contacts.get(peer)?.isOverdue !== true;
   }
 
-  /** Counts a beat, and replaces the channels to silent `voters`. */
-  beat(voters: readonly ServerId[]): void {
+  /** Counts a beat, and replaces the channels to silent `voters`. Most beats do not ask for these. */
+  beat(voters: () => readonly ServerId[]): void {
     this.#beats++;
-    const needed = (peer: ServerId): boolean => voters.includes(peer);
+    const needed = (peer: ServerId): boolean => voters().includes(peer);
     if (this.#beats % STRANGER_BEATS === 0)
-      for (const peer of voters)
+      for (const peer of voters())
         if (!this.contacts.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
     for (const [peer, contact] of this.contacts) {
       contact.beat();
@@ -97,8 +97,9 @@ export class ElectionPort implements RoleNotifications {
     this.#release();
   }
 
-  tell(peer: ServerId, status: Omit<Heartbeat, "hearsUs" | "beatMs">): void {
-    this.channels.beat(peer, { hearsUs: this.reaches(peer), beatMs: this.#options.beatMs, ...status });
+  /** `heartbeat`: the one for a peer that this server hears. */
+  tell(peer: ServerId, heartbeat: Heartbeat): void {
+    this.channels.beat(peer, this.reaches(peer) ? heartbeat : { ...heartbeat, hearsUs: false });
   }
 
   connect(to: ServerId): void {

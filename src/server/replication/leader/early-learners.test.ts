@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { Effect } from "../../../common/io/inputs-and-effects.ts";
+import { Timers } from "../../../common/io/timers.ts";
 import { EARLY_LEARNERS, EarlyLearners, MAX_INTRODUCTION_BYTES, MAX_WAIT_MS } from "./early-learners.ts";
 
 const REMOTE = { host: "127.0.0.1", port: 40_000 };
@@ -10,7 +11,7 @@ function looking() {
   const early = new EarlyLearners({
     ports: { open: (port) => did.push(`open ${port}`), close: (port) => did.push(`close ${port}`) },
     effects: () => effects,
-    timer: (id, delayMs) => did.push(`${id} ${delayMs}`),
+    timers: new Timers((id, delayMs) => did.push(`${id} ${delayMs}`)),
   });
   early.open();
   return { early, effects, did };

@@ -4,6 +4,7 @@
  * when it leads; if its quorum port were closed until then, every learner would have to connect twice.
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import type { Timers } from "../../../common/io/timers.ts";
 import type { OwnPorts } from "../own-ports.ts";
 
 /** Id of the timer that ends the wait. */
@@ -15,7 +16,7 @@ export const MAX_WAIT_MS = 500;
 export interface EarlyLearnersOptions {
   readonly ports: Pick<OwnPorts, "open" | "close">;
   effects(): Effects;
-  timer(id: string, delayMs: number | null): void;
+  readonly timers: Timers;
 }
 
 /** A learner introduces itself with some 50 bytes, and sends nothing else before the leader answers. */
@@ -57,7 +58,7 @@ export class EarlyLearners {
     const waiting = this.#waiting;
     if (waiting === null) return null;
     this.#waiting = null;
-    this.#options.timer(EARLY_LEARNERS, null);
+    this.#options.timers.clear(EARLY_LEARNERS);
     return [...waiting.values()];
   }
 
@@ -67,7 +68,7 @@ export class EarlyLearners {
    */
   accepted(socket: number, remote: EarlyLearner["remote"]): boolean {
     if (this.#waiting === null) return false;
-    if (this.#waiting.size === 0) this.#options.timer(EARLY_LEARNERS, MAX_WAIT_MS);
+    if (this.#waiting.size === 0) this.#options.timers.set(EARLY_LEARNERS, MAX_WAIT_MS, () => this.refuse());
     this.#waiting.set(socket, { socket, remote, received: Buffer.alloc(0) });
     return true;
   }

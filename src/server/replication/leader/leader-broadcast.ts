@@ -227,6 +227,7 @@ export class LeaderBroadcast {
     while (this.#oldest < this.#outstanding.length) {
       const proposal = this.#outstanding[this.#oldest] as Proposal;
       if (proposal.zxid > reached) break;
+      assert(proposal.zxid > this.#lastCommitted, "Proposals are committed in order, each once.");
       this.#outstanding[this.#oldest++] = COMMITTED;
       this.#lastCommitted = proposal.zxid;
       const reconfig = proposal.txn.type === OpCode.reconfig;

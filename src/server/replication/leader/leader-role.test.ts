@@ -52,6 +52,7 @@ function sendingSnapshot() {
     role,
     effects,
     hear,
+    timers: test.world.charts.timers,
     closed: test.closed,
     reports: test.reports,
     accept: (from: string) => role.accepted(test.link(NEWCOMER), from),
@@ -97,20 +98,20 @@ const decided = `learner.${NEWCOMER}:admission`;
 // The end of the old connection may not have been noticed yet. When it is, it must not invalidate the acks of the new
 // one.
 test("when a learner reconnects, its older connection is closed and no longer counts", () => {
-  const { role, closed, passes, accept, hear } = sendingSnapshot();
+  const { timers, closed, passes, accept, hear } = sendingSnapshot();
   passes(SYNC_LIMIT_MS + 1);
   accept(FROM);
   hear(NEWCOMER, introduction());
   expect(closed).toEqual([]);
-  role.timer(decided);
+  timers.fire(decided);
   expect(closed).toEqual([SOCKET]);
 });
 
 test("a new connection with the id of a connected learner is refused", () => {
-  const { role, closed, reports, accept, hear } = sendingSnapshot();
+  const { timers, closed, reports, accept, hear } = sendingSnapshot();
   accept("10.6.6.6:1234");
   hear(NEWCOMER, introduction());
-  role.timer(decided);
+  timers.fire(decided);
   expect(closed).toEqual([NEWCOMER]);
   expect(reports).toContainEqual(
     expect.objectContaining({ data: expect.objectContaining({ sid: 2, from: "10.6.6.6:1234" }) }),

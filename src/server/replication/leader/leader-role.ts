@@ -5,6 +5,7 @@
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { assert, required } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -33,6 +34,11 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
    */
   broadcast: LeaderBroadcast | null = null;
   primary: Primary | null = null;
+
+  /** The primary, for callers that rely on the broadcast phase. */
+  get serving(): Primary {
+    return required(this.primary, "The leader is in the broadcast phase.");
+  }
 
   get state(): LeaderState {
     const learners = this.learners().map(({ handler, forwarded }) => {
@@ -70,18 +76,19 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   /** The epoch is established: start serving. */
   open(epoch: Epoch): void {
     const { state, clients } = this.world;
+    assert(this.primary === null, "An epoch is established once.");
     state.exact(true);
     const broadcast = this.#prepare(makeZxid(epoch, 0));
     for (const learner of this.learners()) if (learner.forwarded) broadcast.forward(learner.handler);
     for (const { handler } of this.learners()) handler.chart.send({ type: "SERVING" });
-    const primary = this.primary as Primary;
+    const primary = this.serving;
     clients.open(primary, epoch);
     primary.closeLostSessions();
   }
 
   /** @returns txns that are logged here and not committed */
   close(): LoggedTxn[] {
-    const uncommitted = this.broadcast?.takeUncommitted() ?? [];
+    const uncommitted = this.serving.broadcast.takeUncommitted();
     this.broadcast = null;
     this.primary = null;
     return uncommitted;
@@ -118,7 +125,7 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
 
   /** The ids of the synchronized followers. */
   followers(): ServerId[] {
-    return Array.from(this.#synced(), ({ sid }) => sid);
+    return this.#synced().map(({ sid }) => sid);
   }
 
   /** Pings the synchronized learners that expect it more often than every half tick. */
@@ -129,8 +136,7 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
 
   /** The synchronized follower with this id. */
   follower(sid: ServerId): LearnerHandler | undefined {
-    for (const handler of this.#synced()) if (handler.sid === sid) return handler;
-    return undefined;
+    return this.streaming().find((handler) => handler.sid === sid && handler.kind === "participant");
   }
 
   /** The synchronized voters and this server. */
@@ -172,10 +178,11 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
 
   get progress(): HandlersLeader["progress"] {
     const { chart } = this;
-    const serving = chart.matches("leading.broadcast");
-    const synchronizing = serving || chart.matches("leading.synchronization");
-    const announced = synchronizing || chart.matches("leading.discovery.awaitingEpochAcks");
-    return { epochAnnounced: announced ? chart.context.newEpoch : null, synchronizing, serving };
+    return {
+      epochAnnounced: chart.hasTag("epochAnnounced") ? chart.context.newEpoch : null,
+      synchronizing: chart.hasTag("epochAccepted"),
+      serving: chart.hasTag("serving"),
+    };
   }
 
   get hot(): HotFunctions<PeerFunctions> {
@@ -207,12 +214,12 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   // --- the peer chart's hot events, between `open` and `close`
 
   ack(handler: LearnerHandler, zxid: Zxid): void {
-    if (handler.kind === "participant") this.broadcast?.ack(handler.sid, zxid);
+    if (handler.kind === "participant") this.serving.broadcast.ack(handler.sid, zxid);
   }
 
   request(handler: LearnerHandler, packet: QuorumPacket): void {
-    const { primary } = this;
-    if (primary === null || packet.data === null) return;
+    const primary = this.serving;
+    if (packet.data === null) return;
     const reader = this.#reader;
     reader.reset(packet.data, 0, packet.data.length);
     const sessionId = reader.int64() as SessionId;
@@ -232,17 +239,16 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
 
   /** A learner's answer to PING, or its report: the sessions that were active since the last one. */
   touched({ data: touches }: QuorumPacket): void {
-    const { primary, broadcast } = this;
-    if (primary === null || broadcast === null) return;
-    primary.proof.progress(broadcast.lastCommitted);
+    const primary = this.serving;
+    primary.proof.progress(primary.broadcast.lastCommitted);
     if (touches === null) return;
     const reader = new JuteReader(touches);
     while (reader.remaining >= 12) primary.touch(reader.int64() as SessionId, reader.int());
   }
 
   revalidate(handler: LearnerHandler, packet: QuorumPacket): void {
-    const { primary } = this;
-    if (primary === null || packet.data === null) return;
+    const primary = this.serving;
+    if (packet.data === null) return;
     const reader = new JuteReader(packet.data);
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
@@ -263,7 +269,7 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     const { parts, self, quorum, log, clients } = this.world;
     const broadcast = new parts.LeaderBroadcast(self, quorum, lastZxid, {
       log,
-      deliver: (proposal) => this.primary?.deliver(proposal),
+      deliver: (proposal) => this.serving.deliver(proposal),
     });
     this.broadcast = broadcast;
     this.primary = clients.primary(broadcast, {
@@ -280,8 +286,8 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     if (!this.chart.done) this.chart.send(event);
   }
 
-  *#synced(): Iterable<LearnerHandler> {
-    for (const handler of this.streaming()) if (handler.kind === "participant") yield handler;
+  #synced(): LearnerHandler[] {
+    return this.streaming().filter(({ kind }) => kind === "participant");
   }
 
   protected ping(handler: LearnerHandler): void {

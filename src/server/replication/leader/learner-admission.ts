@@ -5,6 +5,7 @@
  */
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
+import type { Timers } from "../../../common/io/timers.ts";
 import { implausibleAcceptedEpoch } from "../plausibility-checks.ts";
 import type { Introduction, LearnerHandler } from "./learner-handler.ts";
 
@@ -20,26 +21,18 @@ export interface LearnerAdmissionOptions {
   isVoter(sid: ServerId): boolean;
   ping(handler: LearnerHandler): void;
   nowMs(): number;
-  /** Asks for a call of `decide` after a delay. */
-  later(handler: LearnerHandler, delayMs: number): void;
-}
-
-interface Waiting {
-  readonly introduction: Introduction;
-  readonly sinceMs: number;
+  readonly timers: Timers;
 }
 
 export class LearnerAdmission {
   readonly #options: LearnerAdmissionOptions;
-  /** New connections with the id of a server that is already connected. */
-  readonly #waiting = new Map<LearnerHandler, Waiting>();
 
   constructor(options: LearnerAdmissionOptions) {
     this.#options = options;
   }
 
   introduced(handler: LearnerHandler, introduction: Introduction): void {
-    const { self, isVoter, acceptedEpoch, nowMs, later, tickTimeMs } = this.#options;
+    const { self, isVoter, acceptedEpoch, nowMs, timers, tickTimeMs } = this.#options;
     const { sid } = introduction;
     const voter = introduction.type === "FOLLOWERINFO" && isVoter(sid);
     if (sid === self) return this.#refuse(handler, sid, "it claims to be this server");
@@ -49,15 +42,13 @@ export class LearnerAdmission {
     if (older.length === 0) return handler.admit(introduction);
     // Checks whether the older connection is alive: a learner in the broadcast phase answers a ping at once.
     for (const other of older) if (other.streaming) this.#options.ping(other);
-    this.#waiting.set(handler, { introduction, sinceMs: nowMs() });
-    later(handler, tickTimeMs / 2);
+    const sinceMs = nowMs();
+    const decide = (): void => this.#decide(handler, introduction, sinceMs);
+    timers.set(`learner.${handler.link.socket}:admission`, tickTimeMs / 2, decide);
   }
 
-  decide(handler: LearnerHandler): void {
-    const waiting = this.#waiting.get(handler);
-    this.#waiting.delete(handler);
-    if (waiting === undefined || handler.chart.done) return;
-    const { introduction, sinceMs } = waiting;
+  #decide(handler: LearnerHandler, introduction: Introduction, sinceMs: number): void {
+    if (handler.chart.done) return;
     const older = this.#older(handler, introduction.sid);
     if (older.some((other) => this.#lives(other, sinceMs)))
       return this.#refuse(handler, introduction.sid, "the server with that number is connected and alive");

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
+import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
@@ -13,7 +14,7 @@ const nothing = (): void => {};
 function connected(unexpected: (message: string) => void) {
   const caughtUpTo: Zxid[] = [];
   const charts = new ChartRunners({
-    timer: nothing,
+    timers: new Timers(nothing),
     stepped: nothing,
     unexpected: (chart, state, event) => unexpected(`${chart} does not expect ${event} in ${state}`),
   });

@@ -147,7 +147,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** Each of these packets costs a step of the chart interpreter, and anybody can send them. */
   #sendsTooEarly(): boolean {
-    return this.link.traffic.received > MAX_HANDSHAKE_PACKETS && HANDSHAKE.some((state) => this.chart.matches(state));
+    return this.link.traffic.received > MAX_HANDSHAKE_PACKETS && this.chart.hasTag("handshake");
   }
 
   closed(reason: string): void {
@@ -288,8 +288,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
 /** Before a learner has acknowledged a history, it sends only short packets. */
 const MAX_GREETING_BYTES = 4096;
-const HANDSHAKE = ["awaitingInfo", "awaitingEpoch", "awaitingAckEpoch", "awaitingSynchronization"] as const;
-/** A learner sends two packets in these states. */
+/** A learner sends two packets in the handshake. */
 const MAX_HANDSHAKE_PACKETS = 16;
 /** sid, protocol version, configuration version. */
 const LEARNER_INFO_BYTES = 20;

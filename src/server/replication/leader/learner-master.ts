@@ -4,6 +4,7 @@
  */
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
@@ -47,7 +48,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
       isVoter: (sid) => isVoter(world.quorum, sid),
       ping: (handler) => this.ping(handler),
       nowMs: () => world.nowMs(),
-      later: (handler, delayMs) => world.charts.timer(`learner.${handler.link.socket}:admission`, delayMs),
+      timers: world.charts.timers,
     });
   }
 
@@ -76,6 +77,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
   }
 
   protected add(link: PacketLink, from: string, forwarded: boolean): LearnerHandler {
+    assert(!this.#learners.has(link.socket), "A link has one handler.");
     const handler = new this.world.parts.LearnerHandler(link, from, this.world, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
     return handler;
@@ -90,9 +92,11 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
     return [...this.#learners.values()];
   }
 
-  /** Learners that receive live packets. Nobody may be removed during the iteration. */
-  protected *streaming(): Iterable<LearnerHandler> {
-    for (const { handler } of this.#learners.values()) if (handler.streaming) yield handler;
+  /** Learners that receive live packets. */
+  protected streaming(): LearnerHandler[] {
+    const handlers = [];
+    for (const { handler } of this.#learners.values()) if (handler.streaming) handlers.push(handler);
+    return handlers;
   }
 
   /** Everything written to the learner's link has been sent. */
@@ -103,16 +107,6 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
     // A learner sends nothing while it receives a long history, so accepting data counts as a sign of life.
     if (!handler.streaming) handler.link.lastHeardMs = this.world.nowMs();
     sender?.more();
-  }
-
-  /** A timer of one learner's chart, transfer or admission: `learner.SOCKET:…`. */
-  timer(id: string): void {
-    const socket = Number(id.slice("learner.".length, id.indexOf(":")));
-    const learner = this.#learners.get(socket);
-    if (learner === undefined) return;
-    if (id.endsWith(":history")) learner.sender?.more();
-    else if (id.endsWith(":admission")) this.#admission.decide(learner.handler);
-    else learner.handler.chart.fire(id);
   }
 
   closeLearners(reason: string): void {
@@ -147,11 +141,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
       const limitMs = handler.streaming ? syncLimitMs : initLimitMs;
       if (silentMs > limitMs || stuck(handler)) {
         handler.chart.send({ type: "LEARNER_SILENT" });
-      } else if (
-        handler.chart.matches("awaitingNewLeaderAck") ||
-        handler.chart.matches("awaitingStart") ||
-        handler.streaming
-      ) {
+      } else if (handler.chart.hasTag("pinged")) {
         this.ping(handler);
       }
     }
@@ -165,7 +155,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
 
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
     const learner = this.#learners.get(handler.link.socket);
-    if (learner === undefined) return;
+    assert(learner?.sender === null, "A connected learner is sent one history.");
     const { parts, state, report, counters, charts } = this.world;
     learner.sender = new parts.HistorySender(handler.link, {
       committedLog: state.committedLog,
@@ -178,7 +168,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
       },
       sent: () => handler.chart.send({ type: "HISTORY_SENT" }),
       broken: (reason) => handler.closed(reason),
-      later: () => charts.timer(`learner.${handler.link.socket}:history`, 0),
+      later: () => charts.timers.set(`learner.${handler.link.socket}:history`, 0, () => learner.sender?.more()),
       told: (plan, upTo) => {
         if (plan === "SNAP") counters.snapsSent++;
         else counters.diffsSent++;
@@ -215,7 +205,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
 
   /** Learners that receive live packets. */
   views(): SyncedLearnerView[] {
-    return Array.from(this.streaming(), (handler) => ({
+    return this.streaming().map((handler) => ({
       id: handler.sid,
       kind: handler.kind,
       from: handler.from,

@@ -11,6 +11,7 @@ import {
   type SessionId,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../common/assert.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -154,6 +155,7 @@ export class Primary implements Upstream {
 
   /** Creates the next txn, which changes nothing. The caller must have it proposed, or end the epoch. */
   emptyProposal(): Proposal {
+    assert(this.#held !== null, "No request takes the zxid of a txn that is not proposed yet.");
     const { environment, self } = this.#options;
     const zxid = this.broadcast.nextZxid();
     const request = { sessionId: NO_SESSION, cxid: 0, op: OpCode.error, body: NO_BODY, authInfo: [], owner: self };

@@ -17,6 +17,8 @@ export interface LearnerBroadcastState {
 export interface LearnerBroadcastOptions {
   log(zxid: Zxid, entry: Buffer): void;
   deliver(zxid: Zxid, entry: Buffer): void;
+  /** The last txn in the tree. */
+  lastDelivered(): Zxid;
   /** Not called for observers, which do not acknowledge. */
   ack(zxid: Zxid): void;
   broken(reason: string): void;
@@ -61,7 +63,7 @@ export class LearnerBroadcast {
 
   proposal(zxid: Zxid, entry: Buffer): void {
     const last = this.#unacked[this.#unacked.length - 1];
-    if (last !== undefined && zxid <= last) return; // The txn was already part of the history.
+    if (zxid <= (last ?? this.#options.lastDelivered())) return; // The txn was already part of the history.
     if (last !== undefined && zxid !== last + 1) {
       this.#options.broken(`proposal 0x${zxid.toString(16)} does not follow 0x${last.toString(16)}`);
       return;
@@ -91,6 +93,8 @@ export class LearnerBroadcast {
   }
 
   inform(zxid: Zxid, entry: Buffer): void {
+    if (zxid <= this.#options.lastDelivered() || this.#oldest < this.#zxids.length)
+      return this.#options.broken(`txn 0x${zxid.toString(16)} is committed out of order`);
     this.#options.log(zxid, entry);
     this.#options.deliver(zxid, entry);
   }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { LearnerBroadcast } from "./learner-broadcast.ts";
 import { LearnerHistory } from "./learner-history.ts";
 
@@ -85,6 +85,7 @@ describe("the history of a synchronization", () => {
 function broadcast() {
   const out: string[] = [];
   const it = new LearnerBroadcast({
+    lastDelivered: () => NO_ZXID,
     log: (zxid) => out.push(`log ${short(zxid)}`),
     deliver: (zxid) => out.push(`deliver ${short(zxid)}`),
     ack: (zxid) => out.push(`ack ${short(zxid)}`),

@@ -11,6 +11,7 @@ import {
   type SessionId,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
+import { assert, required } from "../../../common/assert.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -71,6 +72,15 @@ export class LearnerRole implements Upstream {
     });
   }
 
+  /** For callers that rely on the phase of the peer chart. */
+  get synchronizing(): LearnerHistory {
+    return required(this.history, "The learner is being synchronized.");
+  }
+
+  get serving(): LearnerBroadcast {
+    return required(this.broadcast, "The learner is in the broadcast phase.");
+  }
+
   get state(): LearnerState {
     const { history, broadcast } = this;
     return { link: this.connection.link, history: history?.state ?? null, broadcast: broadcast?.state ?? null };
@@ -96,6 +106,7 @@ export class LearnerRole implements Upstream {
 
   /** Starts buffering the txns after `after`. */
   openHistory(after: Zxid): void {
+    assert(this.history === null && this.broadcast === null, "A learner is synchronized once by each leader.");
     this.world.state.exact(false);
     this.history = this.#newHistory(after);
   }
@@ -110,9 +121,9 @@ export class LearnerRole implements Upstream {
     const { log, state } = this.world;
     // A truncation has loaded the tree again, which ends with an exact one.
     state.exact(false);
-    this.history?.logCommitted();
+    this.synchronizing.logCommitted();
     // Nothing is written, so the log never reports `appended`.
-    if (!log.logsTxns) this.history?.appended(state.lastProcessed);
+    if (!log.logsTxns) this.synchronizing.appended(state.lastProcessed);
   }
 
   /** Synchronization is complete: logs the txns that are still buffered, and serves. */
@@ -120,22 +131,20 @@ export class LearnerRole implements Upstream {
     const { state, clients, servesObservers } = this.world;
     if (servesObservers && this.mode === "follower") this.observers = new ObserverMaster(this, this.world, this.chart);
     const broadcast = this.#newBroadcast();
-    const rest = this.history?.takeRest();
+    const rest = this.synchronizing.takeRest();
     this.history = null;
     this.broadcast = broadcast;
     // Apache's leader cannot tell an observer from its master, to which a client that seems to be here may have moved.
     if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
-    clients.open(this, this.chart.context.newEpoch, rest?.entries.at(-1)?.zxid);
-    if (rest !== undefined) {
-      for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
-      for (let i = 0; i < rest.committed; i++) broadcast.commit((rest.entries[i] as LoggedTxn).zxid);
-    }
+    clients.open(this, this.chart.context.newEpoch, rest.entries.at(-1)?.zxid);
+    for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
+    for (let i = 0; i < rest.committed; i++) broadcast.commit((rest.entries[i] as LoggedTxn).zxid);
     state.exact(true);
   }
 
   /** @returns txns that are logged here and not committed */
   close(): LoggedTxn[] {
-    const uncommitted = this.broadcast?.takeUncommitted() ?? [];
+    const uncommitted = this.serving.takeUncommitted();
     this.broadcast = null;
     this.observers?.close();
     this.observers = null;
@@ -250,6 +259,7 @@ export class LearnerRole implements Upstream {
     return new parts.LearnerBroadcast({
       log: (zxid, entry) => log.append(zxid, entry),
       deliver: observers === null ? deliver : deliverToAll,
+      lastDelivered: () => state.lastProcessed,
       ack: (zxid) => {
         if (this.mode === "follower") this.connection.ack(zxid);
       },

@@ -5,7 +5,6 @@
  * changes that were interrupted by a crash.
  */
 
-import type { ElectionEvent } from "../../../../spec/election/counting.ts";
 import {
   type ReconfigEffect,
   type ReconfigEvent,
@@ -14,6 +13,7 @@ import {
 } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { epochOf, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { required } from "../../../common/assert.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
@@ -31,8 +31,7 @@ import type { Storage } from "../../persistence/storage.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
 import type { OwnPorts } from "../own-ports.ts";
-import type { Roles } from "../peer.ts";
-import type { PeerChart } from "../peer-chart.ts";
+import type { Peer } from "../peer.ts";
 import type { Replica } from "../replica.ts";
 import type { RoleMembership } from "../role-world.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
@@ -49,16 +48,13 @@ export interface LiveReconfigurationOptions {
   readonly report: Reporter;
   readonly membership: EnsembleMembership;
   readonly membershipChanged: (configuration: string) => void;
-  readonly member: {
-    readonly peer: PeerChart;
-    readonly roles: Roles;
-    readonly appliesUncommitted: boolean;
-    readonly ports: Pick<OwnPorts, "update">;
-    /** The configuration in the last change that is logged here and not applied yet, or null. */
-    readonly uncommittedConfiguration: string | null;
-    /** null on a standalone server, and in models without elections. */
-    readonly election: { readonly chart: { send(event: ElectionEvent): void } } | null;
-  };
+  readonly ports: Pick<OwnPorts, "update">;
+  /** A function, because the peer is created later: it needs `forRoles`. */
+  peer(): Pick<Peer, "chart" | "roles" | "uncommitted">;
+  /** The configuration in the last change that is logged here and not applied yet, or null. */
+  uncommittedConfiguration(): string | null;
+  /** Tells the election. */
+  quorumChanged(quorum: QuorumConfig): void;
   readonly charts: Charts;
 }
 
@@ -121,12 +117,15 @@ export class LiveReconfiguration {
     (this.#options.config.reconfigEnabled ? ErrorCode.UNIMPLEMENTED : ErrorCode.RECONFIGDISABLED);
 
   proposed(configuration: string): void {
-    this.#send({ type: "PROPOSED", next: quorumOf(parseMembership(configuration)!) });
+    this.#send({
+      type: "PROPOSED",
+      next: quorumOf(required(parseMembership(configuration), "A leader proposes only what it has checked.")),
+    });
   }
 
   /** The configurations, for the peer's roles. */
   get forRoles(): RoleMembership {
-    const { config, storage, membership, member } = this.#options;
+    const { config, storage, membership, peer } = this.#options;
     return {
       recovered: (note) => {
         if (config.standalone) return refusalToRunStandalone(note, config.dataDir);
@@ -136,7 +135,7 @@ export class LiveReconfiguration {
         return null;
       },
       noteFor: (role) => {
-        if (role === "leader" && this.#enabled) membership.establish(makeZxid(member.peer.context.newEpoch, 0));
+        if (role === "leader" && this.#enabled) membership.establish(makeZxid(peer().chart.context.newEpoch, 0));
         return membership.noteFor(role);
       },
       follows: (text) => {
@@ -163,19 +162,19 @@ export class LiveReconfiguration {
 
   /** Another set of servers decides. */
   decidedBy(quorum: QuorumConfig): void {
-    const { peer, roles, election } = this.#options.member;
+    const { chart, roles } = this.#options.peer();
     const { leader } = roles;
     if (leader?.broadcast != null) leader.broadcast.quorum = quorum;
-    peer.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
-    election?.chart.send({ type: "MEMBERSHIP_CHANGED", quorum });
+    chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
+    this.#options.quorumChanged(quorum);
   }
 
   treeReplaced(): void {
-    const { config, membership, replica, member } = this.#options;
+    const { config, membership, replica, ports, uncommittedConfiguration } = this.#options;
     if (config.standalone) return;
     if (this.#enabled) {
-      membership.reloaded(replica.database.configText, member.uncommittedConfiguration);
-      member.ports.update();
+      membership.reloaded(replica.database.configText, uncommittedConfiguration());
+      ports.update();
     }
     this.#writeConfigNode();
   }
@@ -227,31 +226,31 @@ export class LiveReconfiguration {
   }
 
   #reached(type: "APPLIED" | "ESTABLISHED", listed: LearnerKind | null): void {
-    const { peer } = this.#options.member;
+    const peer = this.#options.peer().chart;
     const role = peer.matches("leading") ? "leader" : peer.matches("observing") ? "observer" : "follower";
     this.#send({ type, role, listed });
   }
 
   #perform(effect: ReconfigEffect): void {
-    const { membership, member } = this.#options;
+    const { membership, peer } = this.#options;
     const { quorum } = membership;
     switch (effect.type) {
       case "quorum.update":
         return membership.update();
       case "leader.stepDown":
         // All have the same history, so the highest number wins.
-        return member.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor: Math.max(...quorum.voters) as ServerId });
+        return peer().chart.send({ type: "LEADERSHIP_TRANSFERRED", successor: Math.max(...quorum.voters) as ServerId });
       case "learner.leave":
         // If the quorum rule has not changed, the peer chart has not been notified of the new configuration.
-        member.peer.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
-        return member.roles.learner?.connection.lost("this server has another role in the new configuration");
+        peer().chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
+        return peer().roles.learner?.connection.lost("this server has another role in the new configuration");
       default:
         effect.type satisfies never;
     }
   }
 
   #newConfigurationText(ask: ReconfigAsk, zxid: Zxid, mayChange: boolean): string | ErrorCode {
-    const { config, membership, member, report } = this.#options;
+    const { config, membership, peer, report } = this.#options;
     const refuse = ({ err, reason }: Refusal): ErrorCode => {
       if (mayChange) report({ level: "warn", message: "a reconfig is refused", data: { reason } });
       return err;
@@ -261,7 +260,7 @@ export class LiveReconfiguration {
     const text = membershipText({ ...next, version: zxid });
     const problem = problemOfConfiguration(text, config);
     if (problem !== null) return refuse({ err: ErrorCode.BADARGUMENTS, reason: problem });
-    if (member.roles.leader?.isFollowedBy(quorumOf(next)) !== true)
+    if (peer().roles.leader?.isFollowedBy(quorumOf(next)) !== true)
       return refuse({
         err: ErrorCode.NEWCONFIGNOQUORUM,
         reason: "too few servers of the new configuration follow this leader and are caught up",
@@ -271,35 +270,35 @@ export class LiveReconfiguration {
 
   /** The configuration of a reconfig that this server has logged and not applied, or null. */
   get #logged(): QuorumConfig | null {
-    const { membership, member } = this.#options;
-    const configuration = this.#enabled ? member.uncommittedConfiguration : null;
+    const { membership, uncommittedConfiguration } = this.#options;
+    const configuration = this.#enabled ? uncommittedConfiguration() : null;
     const next = configuration === null || membership.isReplaced(configuration) ? null : parseMembership(configuration);
     return next !== null && next.version > membership.current.version ? quorumOf(next) : null;
   }
 
   #activated(configuration: string): void {
-    const { membership, member, storage, report } = this.#options;
+    const { membership, peer, storage, report } = this.#options;
     if (membership.isReplaced(configuration)) return this.#writeConfigNode();
     // After an election, the txns that the last role logged are applied; the next leader decides whether they are committed.
-    const { appliesUncommitted } = member;
+    const appliesUncommitted = peer().uncommitted.length > 0;
     // A leader's initial history is committed when its epoch is established, and not before.
-    const synchronizes = member.roles.learner?.history != null;
+    const synchronizes = peer().roles.learner?.history != null;
     const isOfThisEpoch =
-      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) === member.peer.context.newEpoch;
+      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) === peer().chart.context.newEpoch;
     const note = membership.activate(configuration, !appliesUncommitted && (!synchronizes || isOfThisEpoch));
     this.#reached("APPLIED", this.#listed);
     if (appliesUncommitted) return;
     const removed = this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
     report({ level: "info", message: `the configuration has changed${removed}`, data: { configuration } });
-    storage.writeNote(member.peer.context.currentEpoch, note);
+    storage.writeNote(peer().chart.context.currentEpoch, note);
     if (!synchronizes) this.#notifyHost();
   }
 
   #notifyHost(): void {
-    const { membership, membershipChanged, member } = this.#options;
+    const { membership, membershipChanged, ports } = this.#options;
     if (membership.text === this.#reported) return;
     this.#reported = membership.text;
-    member.ports.update();
+    ports.update();
     membershipChanged(membership.text);
   }
 

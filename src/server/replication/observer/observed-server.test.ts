@@ -4,6 +4,7 @@ import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
 import type { Report } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "./observed-server.ts";
@@ -34,7 +35,9 @@ function observer(reachable: number[], settings: { observerMasterPort?: number |
     voters: () => [1, 2, 3] as ServerId[],
     reaches: (id) => state.reachable.includes(id),
     charts: new ChartRunners({
-      timer: (id, delayMs) => (delayMs === null ? timers.delete(id) : timers.set(id, state.nowMs + delayMs)),
+      timers: new Timers((id, delayMs) =>
+        delayMs === null ? timers.delete(id) : timers.set(id, state.nowMs + delayMs),
+      ),
       unexpected: (_, at, event) => expect.unreachable(`${event} in ${at}`),
       stepped: () => {},
     }),

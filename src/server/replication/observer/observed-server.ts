@@ -6,6 +6,7 @@ import {
   observedServerMachine,
   SEARCH_EVERY_MS,
 } from "../../../../spec/ensemble/observed-server.machine.ts";
+import { peerStates } from "../../../../spec/peer/peer.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
@@ -213,7 +214,7 @@ export class ObservedServer {
 
 /** How far an observer has come with its master in a state of the peer chart. */
 function progressIn(state: string): "MASTER_CONNECTED" | "MASTER_ACCEPTED" | "OBSERVING" | "MASTER_LOST" {
-  if (!state.startsWith("observing.") || /\.(connecting|retrying)$/.test(state)) return "MASTER_LOST";
-  if (state === "observing.discovery.awaitingLeaderInfo") return "MASTER_CONNECTED";
-  return state === "observing.broadcast" ? "OBSERVING" : "MASTER_ACCEPTED";
+  if (!peerStates.matches(state, "observing") || peerStates.hasTag(state, "unconnected")) return "MASTER_LOST";
+  if (peerStates.hasTag(state, "unanswered")) return "MASTER_CONNECTED";
+  return peerStates.hasTag(state, "established") ? "OBSERVING" : "MASTER_ACCEPTED";
 }

@@ -12,7 +12,7 @@ const OUTAGE = 3;
 const FADING = 0.998;
 
 export class Contact {
-  /** null before the first one. */
+  /** null before the first one. It stays the same object while heartbeats repeat it. */
   latest: (Heartbeat & Peer) | null = null;
   /** Beats since anything has arrived on its election channel. */
   quietBeats = 0;
@@ -20,6 +20,7 @@ export class Contact {
   linkQuietBeats = Number.POSITIVE_INFINITY;
   readonly #id: ServerId;
   readonly #beatMs: number;
+  #received: Heartbeat | null = null;
   #peersBeatMs = 0;
   #longestGap = 0;
   #isConnected = true;
@@ -46,8 +47,11 @@ export class Contact {
 
   /** null: something other than a heartbeat. */
   heard(heartbeat: Heartbeat | null): void {
-    if (heartbeat !== null) this.latest = { id: this.#id, ...heartbeat };
-    this.#peersBeatMs = heartbeat?.beatMs ?? this.#peersBeatMs;
+    if (heartbeat !== null && heartbeat !== this.#received) {
+      this.#received = heartbeat;
+      this.latest = { id: this.#id, ...heartbeat };
+      this.#peersBeatMs = heartbeat.beatMs;
+    }
     if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit)
       this.#longestGap = Math.max(this.#longestGap, this.quietBeats);
     this.quietBeats = 0;
@@ -57,6 +61,7 @@ export class Contact {
   /** What it said last may have been said by a process that has ended. */
   disconnected(): void {
     this.#isConnected = false;
+    this.#received = null;
     this.latest = null;
   }
 

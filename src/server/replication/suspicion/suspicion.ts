@@ -5,16 +5,12 @@
 
 import { standing } from "../../../../spec/peer/setup.ts";
 import { type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
-import { divergenceOf } from "../../../../spec/suspicion/divergence.ts";
 import {
   BEATS_OF_SILENCE,
   type Failing,
-  type Outlook,
   patienceFor,
   type Standing,
-  statusOf,
   type Verdict,
-  verdictOf,
 } from "../../../../spec/suspicion/outlook.ts";
 import { type SuspicionEffect, suspicionMachine } from "../../../../spec/suspicion/suspicion.machine.ts";
 import { NO_EPOCH, type ServerId } from "../../../../spec/vocabulary.ts";
@@ -30,6 +26,7 @@ import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
 import { MAX_EPOCHS_AHEAD } from "../plausibility-checks.ts";
 import type { Replica } from "../replica.ts";
+import { type Assessment, assess, type Observation } from "./assessment.ts";
 
 export interface SuspicionOptions {
   readonly config: ServerConfig;
@@ -40,13 +37,13 @@ export interface SuspicionOptions {
   readonly report: Reporter;
   readonly charts: Charts;
   readonly port: ElectionPort;
-  readonly member: {
-    readonly peer: PeerChart;
-    readonly election: ElectionRole | null;
-    readonly roles: Roles;
-    readonly quorum: QuorumConfig;
-    readonly learnsFrom: ServerId | null;
-  };
+  readonly peer: PeerChart;
+  readonly roles: Readonly<Roles>;
+  /** null on a standalone server, which only watches its disk. */
+  readonly election: ElectionRole | null;
+  readonly membership: { readonly quorum: QuorumConfig };
+  /** The server that this learner has connected to. */
+  learnsFrom(): ServerId | null;
 }
 
 /** A write that takes so long is a fault, and not the delay of a busy disk. */
@@ -61,10 +58,6 @@ const DECISIVE: readonly Verdict["type"][] = ["LEADER_DESERTED", "LEADER_ENDED",
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
   return suspectAfterMs === 0 || standalone ? tickTimeMs / 2 : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
 }
-
-const CONNECTING = ["following.discovery.connecting", "following.discovery.retrying"];
-/** The states in which a follower has had no answer from its leader yet. */
-const UNANSWERED = [...CONNECTING, "following.discovery.awaitingLeaderInfo"];
 
 const FAILINGS: Readonly<Record<Failing, string>> = {
   silent: "it is silent",
@@ -86,6 +79,7 @@ export class Suspicion {
   readonly #heardMs = new WeakMap<PacketLink, number>();
   /** The last verdict that has counted. */
   #lastVerdict = "NO_LEADER";
+  #assessment: Assessment | null = null;
 
   constructor(options: SuspicionOptions) {
     this.#options = options;
@@ -108,49 +102,53 @@ export class Suspicion {
 
   /** To be called after everything that has arrived was read. */
   beat(): void {
-    const { config, member, port } = this.#options;
-    if (member.peer.done) return;
+    const { config, peer, membership, roles, port } = this.#options;
+    if (peer.done) return;
     this.#watchDisk();
     if (!port.hasHeartbeats) return;
-    port.beat(votersOf(member.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
+    port.beat(() => votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
     this.#watchLinks();
-    member.roles.leader?.pingLearners((sid) => port.contacts.has(sid));
-    const verdict = this.#verdict(this.#outlook());
+    roles.leader?.pingLearners((sid) => port.contacts.has(sid));
+    let assessment = this.#assess();
+    const verdict = this.#verdict(assessment);
     const isNews = verdict.type !== this.#lastVerdict || DECISIVE.includes(verdict.type);
     this.#lastVerdict = verdict.type;
-    if (isNews) this.chart.send(verdict);
-    this.#compareTrees();
-    this.tell(port.contacts.keys());
+    if (isNews) {
+      this.chart.send(verdict);
+      assessment = this.#assess();
+    }
+    if (assessment.divergence !== null) {
+      peer.send({ type: "TREE_DIFFERS", zxid: assessment.divergence });
+      assessment = this.#assess();
+    }
+    for (const id of port.contacts.keys()) port.tell(id, assessment.heartbeat);
   }
 
-  /** Sends a heartbeat to these servers. */
-  tell(peers: Iterable<ServerId>): void {
-    const { port, replica } = this.#options;
-    const status = Object.assign(statusOf(this.#outlook()), replica.comparison);
-    for (const id of peers) port.tell(id, status);
+  /** Sends a heartbeat between two beats. */
+  tell(peer: ServerId): void {
+    this.#options.port.tell(peer, this.#assess().heartbeat);
+  }
+
+  #assess(): Assessment {
+    this.#assessment = assess(this.#observe(), this.#assessment);
+    return this.#assessment;
   }
 
   /** The latest heartbeats of the servers that are not silent. */
-  get #heard() {
-    return [...this.#options.port.contacts.values()].filter((it) => !it.isSilent && it.latest).map((it) => it.latest!);
+  get #heard(): Observation["peers"] {
+    const heard = [];
+    for (const { latest, isSilent } of this.#options.port.contacts.values())
+      if (latest && !isSilent) heard.push(latest);
+    return heard;
   }
 
-  #verdict(outlook: Outlook): Verdict {
-    const verdict = verdictOf(outlook);
+  #verdict({ seen: outlook, verdict }: Assessment): Verdict {
     // A link that comes and goes can alternate these two, and votes decide nothing meanwhile.
     const drawn = verdict.type === "HISTORY_ELSEWHERE" ? "LEADER_APPOINTED" : verdict.type;
     this.#drawnBeats = drawn === this.#drawn ? this.#drawnBeats + 1 : 1;
     this.#drawn = drawn;
     if (this.#drawnBeats >= patienceFor(outlook, verdict)) return verdict;
     return { type: outlook.own.leader === null ? "NO_LEADER" : "LEADER_WORKS" };
-  }
-
-  #compareTrees(): void {
-    const { member, replica } = this.#options;
-    if (!member.peer.state.endsWith(".broadcast")) return;
-    const peers = this.#heard.filter(({ isEstablished }) => isEstablished);
-    const zxid = divergenceOf(member.quorum, replica.comparison, peers);
-    if (zxid !== null) member.peer.send({ type: "TREE_DIFFERS", zxid });
   }
 
   #watchDisk(): void {
@@ -165,10 +163,10 @@ export class Suspicion {
   }
 
   #watchLinks(): void {
-    const { member, port } = this.#options;
-    const { leader, learner } = member.roles;
+    const { roles, learnsFrom, port } = this.#options;
+    const { leader, learner } = roles;
     for (const [id, contact] of port.contacts) {
-      const link = id === member.learnsFrom && learner !== null ? learner.connection.link : leader?.follower(id)?.link;
+      const link = id === learnsFrom() && learner !== null ? learner.connection.link : leader?.follower(id)?.link;
       if (link === undefined) contact.linkQuietBeats = Number.POSITIVE_INFINITY;
       else {
         contact.linkQuietBeats = this.#heardMs.get(link) === link.lastHeardMs ? contact.linkQuietBeats + 1 : 1;
@@ -177,8 +175,8 @@ export class Suspicion {
     }
   }
 
-  #outlook(): Outlook {
-    const { config, member, port } = this.#options;
+  #observe(): Observation {
+    const { config, replica, membership, roles, learnsFrom, port } = this.#options;
     const { contacts } = port;
     const own = this.#standing();
     const leader = own.leader === null ? undefined : contacts.get(own.leader);
@@ -188,17 +186,18 @@ export class Suspicion {
       const isNew = contact?.linkQuietBeats === Number.POSITIVE_INFINITY;
       return contact === undefined || isNew || contact.linkQuietBeats <= 2 * contact.limit;
     };
-    const { roles, quorum, learnsFrom } = member;
     return {
       self: config.serverId,
-      quorum,
+      quorum: membership.quorum,
       own,
       peers: this.#heard,
       others: port.channels.peers.filter((id) => contacts.get(id)?.latest == null && port.reaches(id)),
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
-      isLeaderSilent: learnsFrom === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
+      isLeaderSilent: learnsFrom() === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
       hasLeaderEnded: this.#hasLeaderEnded,
       lastPlausibleEpoch: own.acceptedEpoch + MAX_EPOCHS_AHEAD,
+      comparison: replica.comparison,
+      beatMs: beatMsOf(config),
     };
   }
 
@@ -207,37 +206,35 @@ export class Suspicion {
    * learn that. A proxy would accept a new one, and carry nothing.
    */
   #mayBeDeafTo(id: ServerId): boolean {
-    const { member, port } = this.#options;
+    const { roles, port } = this.#options;
     const quietBeats = port.contacts.get(id)?.linkQuietBeats ?? 0;
-    return member.roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
+    return roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
   }
 
   get #hasLeaderEnded(): boolean {
-    const { member, port } = this.#options;
-    const { leader, connectAttempts } = member.peer.context;
-    if (leader === null || connectAttempts === 0 || !CONNECTING.some((state) => member.peer.matches(state)))
+    const { peer, port } = this.#options;
+    const { leader, connectAttempts } = peer.context;
+    if (leader === null || connectAttempts === 0 || !peer.matches("following") || !peer.hasTag("unconnected"))
       return false;
     return port.contacts.has(leader) && !port.channels.reaches(leader);
   }
 
   /** Votes can elect a server that never learns of it. Whoever waits for such a leader still has none. */
   get #isLooking(): boolean {
-    const { member, port } = this.#options;
-    const { peer, election } = member;
-    if (!UNANSWERED.some((state) => peer.matches(state))) return election?.chart.matches("looking") === true;
+    const { peer, election, port } = this.#options;
+    if (!peer.matches("following") || !peer.hasTag("unanswered")) return election?.chart.matches("looking") === true;
     const leader = port.contacts.get(peer.context.leader as ServerId);
     return leader !== undefined && (leader.isSilent || leader.latest?.leader !== peer.context.leader);
   }
 
   #standing(): Standing {
-    const { peer } = this.#options.member;
-    const hasRole = ["leading", "following", "observing"].some((role) => peer.matches(role));
+    const { peer } = this.#options;
     const disk = this.#writeBeats >= SLOW_AFTER_BEATS ? "slow" : "works";
     const isLooking = this.#isLooking;
     return {
-      leader: hasRole && !isLooking ? peer.context.leader : null,
+      leader: peer.hasTag("hasRole") && !isLooking ? peer.context.leader : null,
       isLooking,
-      isEstablished: peer.state.endsWith(".broadcast"),
+      isEstablished: peer.hasTag("established"),
       disk: this.isDiskStalled ? "stalled" : disk,
       currentEpoch: peer.context.currentEpoch,
       zxid: standing(peer.context),
@@ -246,7 +243,7 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, member, counters, report, storage } = this.#options;
+    const { config, peer, election, counters, report, storage } = this.#options;
     switch (effect.type) {
       case "doubt.report": {
         counters.leaderSuspicions++;
@@ -257,13 +254,13 @@ export class Suspicion {
         counters.leaderDesertions++;
         return this.#endRole(effect.failing);
       case "role.abandon":
-        return member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+        return peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
       case "epoch.skip": {
         const { server, epoch } = effect;
         const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
         report({ level: "warn", message, data: { server, epoch } });
         this.#drawnBeats = 0;
-        return member.peer.send({ type: "EPOCH_OVERTAKEN", epoch });
+        return peer.send({ type: "EPOCH_OVERTAKEN", epoch });
       }
       case "threat.report": {
         const { server, epoch } = effect;
@@ -275,11 +272,10 @@ export class Suspicion {
         counters.leaderAppointments++;
         const data = { leader: effect.vote.leader };
         report({ level: "info", message: "heartbeats have decided the election", data });
-        if (member.peer.matches("following"))
-          member.peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
+        if (peer.matches("following"))
+          peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
         this.#drawnBeats = 0;
-        if (member.election?.chart.matches("looking"))
-          member.election.chart.send({ type: "APPOINTED", vote: effect.vote });
+        if (election?.chart.matches("looking")) election.chart.send({ type: "APPOINTED", vote: effect.vote });
         return;
       }
       case "constraint.report": {
@@ -301,11 +297,11 @@ export class Suspicion {
   }
 
   #endRole(failing: Failing): void {
-    const { member, environment } = this.#options;
-    const { leader, learner } = member.roles;
+    const { roles, peer, environment } = this.#options;
+    const { leader, learner } = roles;
     const reason = `a quorum has given up the leader: ${FAILINGS[failing]}`;
-    if (leader !== null) return member.peer.send({ type: "QUORUM_LOST" });
-    if (learner === null || failing !== "silent") return member.peer.send({ type: "LEADER_LOST", reason });
+    if (leader !== null) return peer.send({ type: "QUORUM_LOST" });
+    if (learner === null || failing !== "silent") return peer.send({ type: "LEADER_LOST", reason });
     const silentMs = Math.round(environment.monotonicMs() - learner.connection.link.lastHeardMs);
     learner.connection.lost(`nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`);
   }

@@ -5,10 +5,13 @@ import type { Slab } from "../../../common/io/slab.ts";
 import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
-import type { AuthExchange } from "../../auth/auth-exchange.ts";
+import { Account } from "../scheduler/account.ts";
 import { connectionTable, isPaused } from "./connection-table.ts";
+import { Handshake } from "./handshake.ts";
+import { Lease } from "./lease.ts";
+import { Login } from "./login.ts";
 import { type Outbox, SLAB_BYTES } from "./outbox.ts";
-import { type PendingRequest, RequestQueue } from "./request-queue.ts";
+import { RequestQueue } from "./request-queue.ts";
 
 /** A client's fields in the audit log; cached with its connection until its next login. */
 export interface AuditedCaller {
@@ -41,59 +44,18 @@ export class ClientConnection {
   readonly decoder: FrameDecoder;
   readonly counters: ConnectionCounters;
   readonly queue = new RequestQueue();
+  readonly handshake = new Handshake();
+  readonly login: Login;
+  readonly lease = new Lease();
+  readonly account = new Account();
   /** State in the server-connection chart. */
   state: number = connectionTable.initial;
-  /** Bytes received before the first four are complete. */
-  opening: Buffer | null = null;
-  /** Whether the first four bytes were checked and are not a four-letter word. */
-  greeted = false;
   sessionId = 0n as SessionId;
   timeoutMs = 0;
-  /** Whether the session was created for this connection, rather than continued by the client. */
-  createsSession = false;
-  /** The client sent the readOnly byte, so it expects one in the answer (3.4 and later). */
-  sendsReadOnly = false;
-  /** Replaced instead of modified, because pending requests keep the list with which they were sent. */
-  authInfo: readonly Id[];
-  /** Approximate size of the identities that its logins have added. */
-  identityBytes = 0;
   /** The client's fields for the audit log, if it is enabled. */
   audited: AuditedCaller | null = null;
   /** Monotonic time in ms at which the client last sent something or accepted output. */
   heardMs: number;
-  /** Whether the client was active since the last report to the leader. */
-  touched = false;
-  /** `heardMs` at the last report. */
-  reportedMs = 0;
-  /** Monotonic time in ms: the session does not expire until its timeout after this (leases.ts). */
-  leaseFromMs = 0;
-  /** Moves of its session that were applied since it asked for the session. One of them is its own. */
-  moves = 0;
-  /**
-   * Whether the requests that came with its ConnectRequest are being read, and its client may have left it for another
-   * connection before they arrived.
-   */
-  mayBeAbandoned = false;
-  /** The SASL login in progress, or its end; null if none was started. */
-  login: AuthExchange | null = null;
-  /** A request that was read but must not be executed yet. */
-  deferred: PendingRequest | null = null;
-  /** Monotonic time in ms since which its received requests wait, because it is paused; infinity if none does. */
-  waitingSinceMs = Number.POSITIVE_INFINITY;
-  /** Work for the watch events that its last write caused here. Its next writes will probably cause as many. */
-  workOfEvents = 0;
-  /** Length of the large request that is being received; 0 if there is none (largeRequestThreshold). */
-  largeBytes = 0;
-  /** Work done for this connection (cost.ts) in the turn with the given number. */
-  work = 0;
-  turn = 0;
-  /** Its reads count so many times: more than once if it must yield to an interactive client (scheduler.ts). */
-  weight = 1;
-  /**
-   * Whether its frames are being processed at present, so that processing need not be started again when reading is
-   * allowed.
-   */
-  parsing = false;
   /** Size of the longest answer that may not have been sent yet, if it is very long. */
   longAnswerBytes = 0;
   /** The last list of children in the unsent output that other connections may have too. */
@@ -129,7 +91,7 @@ export class ClientConnection {
     this.decoder = new FrameDecoder(maxFrame);
     this.counters = new ConnectionCounters(environment.wallMs());
     this.heardMs = environment.monotonicMs();
-    this.authInfo = identities;
+    this.login = new Login(identities);
     this.#outbox = outbox;
   }
 
@@ -186,7 +148,7 @@ export class ClientConnection {
 
   /** All complete requests have been read. Unless one has begun, later ones did not come with the ConnectRequest. */
   inputExhausted(): void {
-    this.mayBeAbandoned &&= this.decoder.pending > 0 || this.decoder.awaited > 0;
+    this.handshake.mayBeAbandoned &&= this.decoder.pending > 0 || this.decoder.awaited > 0;
   }
 
   /** Passes everything written to the socket. */

@@ -168,18 +168,18 @@ export class Connections {
    */
   dropNewcomers(): void {
     for (const connection of this.all.values()) {
-      const { state, greeted } = connection;
-      if (awaitsSession[state] || (awaitsFirstFrame[state] && greeted)) this.step(connection, "ROLE_ENDED");
+      const { state, handshake } = connection;
+      if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.greeted)) this.step(connection, "ROLE_ENDED");
     }
   }
 
   /** Ends all connections without unanswered requests, and stops reading from the others. */
   endAnswered(): void {
     for (const connection of this.all.values()) {
-      const { state, queue, deferred, socket } = connection;
+      const { state, queue, account, socket } = connection;
       if (isClosed[state] || isDraining[state]) continue;
       if (!isServed[state]) this.step(connection, "ROLE_ENDED");
-      else if (queue.length === 0 && deferred === null) this.end(connection);
+      else if (queue.length === 0 && account.deferred === null) this.end(connection);
       else this.#effects.push({ type: "socket.pause", socket });
     }
   }

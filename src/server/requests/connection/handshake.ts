@@ -78,3 +78,22 @@ function writeResponse(writer: JuteWriter, response: RecordOf<typeof ConnectResp
   ConnectResponse.write(writer, response);
   writer.patchInt(at, writer.offset - at - 4);
 }
+
+/** What `SessionOpening` knows of one connection, from its first byte to its session. */
+export class Handshake {
+  /** Bytes received before the first four are complete. */
+  firstBytes: Buffer | null = null;
+  /** Whether the first four bytes were checked and are not a four-letter word. */
+  greeted = false;
+  /** Whether the session was created for this connection, rather than continued by the client. */
+  createsSession = false;
+  /** The client sent the readOnly byte, so it expects one in the answer (3.4 and later). */
+  sendsReadOnly = false;
+  /** Moves of its session that were applied since it asked for the session. One of them is its own. */
+  moves = 0;
+  /**
+   * Whether the requests that came with its ConnectRequest are being read, and its client may have left it for another
+   * connection before they arrived.
+   */
+  mayBeAbandoned = false;
+}

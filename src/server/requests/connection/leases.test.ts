@@ -1,5 +1,6 @@
 /** The times of a lease. model-tests/simulator/leases.test.ts checks what they guarantee. */
 import { expect, test } from "vitest";
+import { Timers } from "../../../common/io/timers.ts";
 import { ping } from "../../../testing/support/raw-requests.ts";
 import { chartsWithoutTimers, StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
@@ -10,7 +11,12 @@ function follower() {
   const timer = (_: string, delayMs: number | null): void => {
     deadlineMs = server.time.ms + (delayMs ?? Number.POSITIVE_INFINITY);
   };
-  const server = new StandaloneServer({}, null, Object.assign(chartsWithoutTimers(), { timer }), false);
+  const server = new StandaloneServer(
+    {},
+    null,
+    Object.assign(chartsWithoutTimers(), { timers: new Timers(timer) }),
+    false,
+  );
   server.service.open(Object.assign(server, { mode: "follower", renew: () => {} }));
   /** Lets the time pass with the timers that are due. Returns how many have fired so far. */
   const wait = (ms: number): number => {

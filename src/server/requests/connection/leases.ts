@@ -1,4 +1,4 @@
-/** Runs the lease-renewal chart, which says what a lease promises. Each lease is the `leaseFromMs` of a connection. */
+/** Runs the lease-renewal chart, which says what a lease promises. */
 import {
   ANSWER_UNTIL,
   CONFIRM_WITHIN,
@@ -9,6 +9,7 @@ import {
   RENEW_FROM,
   SEND_AWAY_FROM,
 } from "../../../../spec/serving/lease-renewal.machine.ts";
+import { required } from "../../../common/assert.ts";
 import type { Charts } from "../../../common/charts/chart-runners.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
@@ -19,7 +20,7 @@ import { awaitsSession, isServed } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
 /** The host's timer for the chart's `after`. */
-export const LEASE_DEADLINE = "lease deadline";
+const LEASE_DEADLINE = "lease deadline";
 
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 
@@ -46,7 +47,7 @@ export class Leases {
     const handlers: HandlersOf<LeaseHot, LeaseFunctions> = {
       "lease.request": (connection) => this.#request(connection),
       "lease.grant": (connection) => {
-        connection.leaseFromMs = connection.heardMs;
+        connection.lease.fromMs = connection.heardMs;
       },
     };
     this.#onHeard = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
@@ -93,9 +94,9 @@ export class Leases {
    * Whether the client's output must wait. A client that has fallen silent cannot get a new lease. It still gets its watch
    * events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
    */
-  holdsOutput({ leaseFromMs, heardMs, timeoutMs, state, sessionId }: ClientConnection, nowMs: number): boolean {
-    if (nowMs - leaseFromMs < timeoutMs * ANSWER_UNTIL || !isServed[state]) return false;
-    return heardMs > leaseFromMs || this.#options.database.ownsEphemerals(sessionId);
+  holdsOutput({ lease, heardMs, timeoutMs, state, sessionId }: ClientConnection, nowMs: number): boolean {
+    if (nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL || !isServed[state]) return false;
+    return heardMs > lease.fromMs || this.#options.database.ownsEphemerals(sessionId);
   }
 
   /** Takes a step of the chart, if its state lists the event. */
@@ -106,8 +107,11 @@ export class Leases {
     if (next === UNEXPECTED) return;
     this.state = next;
     const timer = table.timers[next];
-    if (timer !== table.timers[from])
-      this.#options.charts.timer(LEASE_DEADLINE, timer ? table.delayMs(timer, event) : null);
+    if (timer !== table.timers[from]) {
+      const { timers } = this.#options.charts;
+      if (timer === undefined) timers.clear(LEASE_DEADLINE);
+      else timers.set(LEASE_DEADLINE, table.delayMs(timer, event), () => this.fire());
+    }
     for (const effect of table.effects(from, column)) this.#perform(effect, this.#options.environment.monotonicMs());
   }
 
@@ -128,25 +132,25 @@ export class Leases {
   }
 
   #request(connection: ClientConnection): void {
-    const { heardMs, leaseFromMs, timeoutMs } = connection;
-    if (heardMs - leaseFromMs >= timeoutMs * RENEW_FROM) this.send({ type: "REPORT_DUE" });
-    if (connection.touched) return;
-    connection.touched = true;
+    const { heardMs, lease, timeoutMs } = connection;
+    if (heardMs - lease.fromMs >= timeoutMs * RENEW_FROM) this.send({ type: "REPORT_DUE" });
+    if (connection.lease.touched) return;
+    connection.lease.touched = true;
     this.#heard.push(connection);
   }
 
   #report(): void {
     this.#reported = this.#heard.splice(0);
     for (const connection of this.#reported) {
-      connection.touched = false;
-      connection.reportedMs = connection.heardMs;
+      connection.lease.touched = false;
+      connection.lease.reportedMs = connection.heardMs;
     }
-    this.#upstream!.renew(this.#reported);
+    required(this.#upstream, "Only a server with a role reports its clients.").renew(this.#reported);
   }
 
   #extend(nowMs: number): void {
     for (const connection of this.#reported.splice(0)) {
-      if (nowMs < connection.leaseFromMs + connection.timeoutMs) connection.leaseFromMs = connection.reportedMs;
+      if (nowMs < connection.lease.fromMs + connection.timeoutMs) connection.lease.fromMs = connection.lease.reportedMs;
       // The session may have expired before the report arrived. Its client finds out when it reconnects.
       else if (isServed[connection.state]) this.#connections.step(connection, "LEASE_ENDED");
     }
@@ -157,8 +161,8 @@ export class Leases {
     const before = bySession.size;
     let nextMs = Number.POSITIVE_INFINITY;
     for (const connection of bySession.values()) {
-      const { state, timeoutMs, leaseFromMs } = connection;
-      const runsOutMs = awaitsSession[state] ? nowMs : leaseFromMs + timeoutMs * SEND_AWAY_FROM;
+      const { state, timeoutMs, lease } = connection;
+      const runsOutMs = awaitsSession[state] ? nowMs : lease.fromMs + timeoutMs * SEND_AWAY_FROM;
       const deadlineMs = Math.max(runsOutMs, this.#waitBeganMs + timeoutMs * CONFIRM_WITHIN);
       if (deadlineMs <= nowMs) this.#connections.step(connection, "LEASE_ENDED");
       else nextMs = Math.min(nextMs, deadlineMs);

@@ -11,6 +11,7 @@ import type { Authentication } from "../../auth/authentication.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsIdentity } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
+import type { Login } from "./login.ts";
 import { beginReply, endReply, failReply } from "./reply.ts";
 
 const NO_ZXID_TOLD = 0;
@@ -48,7 +49,7 @@ export class Logins {
   /** The session is established. Whether requests are served depends on the client's identities. */
   established(connection: ClientConnection): void {
     const { authentication, connections } = this.#options;
-    if (!authentication.admits(connection.authInfo)) connections.step(connection, "IDENTITY_REQUIRED");
+    if (!authentication.admits(connection.login.authInfo)) connections.step(connection, "IDENTITY_REQUIRED");
   }
 
   /** A request with credentials; any other is refused, because the client must log in first. */
@@ -70,7 +71,7 @@ export class Logins {
         connection,
         `its client expects the ensemble ${JSON.stringify(shorten(String(auth), SHOWN_LENGTH))}`,
       );
-    const excess = ids === null ? null : excessOf(connection, ids, maxIdentities);
+    const excess = ids === null ? null : excessOf(connection.login, ids, maxIdentities);
     if (excess !== null) {
       this.#reply(connection, OpCode.auth, xid, ErrorCode.AUTHFAILED);
       return this.#refuse(connection, `${excess} (zoetrope.maxIdentities)`);
@@ -85,9 +86,9 @@ export class Logins {
   #sasl(connection: ClientConnection, xid: number, reader: JuteReader): void {
     const { authentication } = this.#options;
     const token = reader.buffer() ?? NOTHING;
-    const login = connection.login ?? authentication.startSasl(token);
+    const login = connection.login.sasl ?? authentication.startSasl(token);
     const isPossible = typeof login !== "string";
-    if (isPossible) connection.login = login;
+    if (isPossible) connection.login.sasl = login;
     const step: AuthStep = isPossible ? login.step(token) : { state: "refused", reason: login };
     if (step.state !== "refused") {
       this.#replyToken(connection, xid, ErrorCode.OK, step.reply);
@@ -97,7 +98,7 @@ export class Logins {
     // Apache answers with success and no token if SASL is not configured, after which some clients repeat the request
     // forever.
     if (isPossible && authentication.toleratesFailedSasl) {
-      connection.login = null;
+      connection.login.sasl = null;
       return this.#replyToken(connection, xid, ErrorCode.OK, null);
     }
     const err = authentication.enforcesSasl ? ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH : ErrorCode.AUTHFAILED;
@@ -111,11 +112,11 @@ export class Logins {
   }
 
   #add(connection: ClientConnection, ids: readonly Id[]): void {
-    const known = connection.authInfo;
+    const known = connection.login.authInfo;
     const added = without(known, ids);
-    if (added.length > 0) connection.authInfo = [...known, ...added];
-    connection.identityBytes += bytesOf(added);
-    if (awaitsIdentity[connection.state] && this.#options.authentication.admits(connection.authInfo))
+    if (added.length > 0) connection.login.authInfo = [...known, ...added];
+    connection.login.identityBytes += bytesOf(added);
+    if (awaitsIdentity[connection.state] && this.#options.authentication.admits(connection.login.authInfo))
       this.#options.connections.step(connection, "IDENTIFIED");
   }
 
@@ -145,7 +146,7 @@ export class Logins {
 }
 
 /** Why the connection may not add these identities; null if it may. */
-function excessOf({ authInfo, identityBytes }: ClientConnection, ids: readonly Id[], most: number): string | null {
+function excessOf({ authInfo, identityBytes }: Login, ids: readonly Id[], most: number): string | null {
   const added = without(authInfo, ids);
   if (added.length === 0) return null;
   if (authInfo.length > most) return `it has ${most} identities already`;

@@ -1,5 +1,6 @@
 import { forwardedWriteMachine } from "../../../../spec/serving/forwarded-write.machine.ts";
 import type { Id } from "../../../../spec/vocabulary.ts";
+import { assert, required } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 
@@ -104,6 +105,7 @@ export class RequestQueue {
   syncs = 0;
 
   push(request: PendingRequest): void {
+    assert(request.next === null && request !== this.#tail, "A request is queued once.");
     if (this.#tail === null) this.head = request;
     else this.#tail.next = request;
     this.#tail = request;
@@ -112,9 +114,8 @@ export class RequestQueue {
     this.work += request.work;
   }
 
-  shift(): void {
-    const head = this.head;
-    if (head === null) return;
+  shift(): PendingRequest {
+    const head = required(this.head, "Only a request that waits is answered.");
     this.head = head.next;
     if (head.next === null) this.#tail = null;
     // Otherwise the garbage collector would keep every later request, too, once this one has moved to the old generation.
@@ -122,6 +123,7 @@ export class RequestQueue {
     this.length--;
     this.charge -= head.charge;
     this.work -= head.work;
+    return head;
   }
 
   /** Whether a leader may have one of these writes. */

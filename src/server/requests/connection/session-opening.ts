@@ -1,4 +1,5 @@
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { required } from "../../../common/assert.ts";
 import { type Cryptography, isSameSecret } from "../../../common/io/cryptography.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -68,7 +69,7 @@ export class SessionOpening {
     this.#sessionIds ??= new SessionIds(upstream.serverId, environment, config.sessionSecret !== null);
     for (const connection of this.#connections.all.values()) {
       if (awaitsSession[connection.state]) this.#askAgain(connection, upstream, newEpoch);
-      else if (awaitsFirstFrame[connection.state] && connection.greeted) this.takeFirstFrame(connection);
+      else if (awaitsFirstFrame[connection.state] && connection.handshake.greeted) this.takeFirstFrame(connection);
     }
   }
 
@@ -79,19 +80,20 @@ export class SessionOpening {
   /** Four-letter words are handled first, and are answered even if clients are not served. */
   greet(connection: ClientConnection, chunk: Buffer): void {
     if (this.words.has(connection)) return;
-    const bytes = connection.opening === null ? chunk : Buffer.concat([connection.opening, chunk]);
+    const bytes =
+      connection.handshake.firstBytes === null ? chunk : Buffer.concat([connection.handshake.firstBytes, chunk]);
     if (bytes.length < 4) {
       // The chunk is valid only during the call, so the bytes are copied.
-      connection.opening = Buffer.from(bytes);
+      connection.handshake.firstBytes = Buffer.from(bytes);
       return;
     }
-    connection.opening = null;
+    connection.handshake.firstBytes = null;
     if (bytes.readUInt32BE(0) === TELNET_INTERRUPT)
       return this.#connections.drop(connection, "telnet was interrupted", "debug");
     const answer = isWord(bytes)
       ? this.#options.fourLetterWord(bytes.toString("latin1", 0, 4), bytes.subarray(4))
       : null;
-    connection.greeted = answer === null;
+    connection.handshake.greeted = answer === null;
     if (answer === null) return connection.decoder.push(bytes);
     this.#options.counters.packetsReceived++;
     this.words.add(connection, answer);
@@ -116,7 +118,7 @@ export class SessionOpening {
       return this.#connections.drop(connection, "this server leads and serves no clients (leaderServes=no)", "debug");
     const greeting = judgeConnectRequest(decoder.bytes, decoder.start, decoder.end, database.lastProcessedZxid, config);
     if (greeting.verdict === "drop") return this.#connections.drop(connection, greeting.reason);
-    connection.sendsReadOnly = greeting.readOnly !== null;
+    connection.handshake.sendsReadOnly = greeting.readOnly !== null;
     if (upstream.mode === "read-only" && greeting.readOnly !== true)
       return this.#connections.drop(
         connection,
@@ -155,7 +157,7 @@ export class SessionOpening {
     this.#movedAt.set(sessionId, zxid);
     const connection = this.#connections.bySession.get(sessionId);
     if (connection === undefined) return;
-    if (!awaitsSession[connection.state] || ++connection.moves > 1) this.#connections.end(connection);
+    if (!awaitsSession[connection.state] || ++connection.handshake.moves > 1) this.#connections.end(connection);
   }
 
   sessionClosed(sessionId: SessionId): void {
@@ -164,7 +166,7 @@ export class SessionOpening {
 
   /** A write of this session was applied, for which its new connection may have waited. */
   written(connection: ClientConnection): void {
-    if (this.#upstream !== null && !connection.createsSession && !this.#asked.has(connection.sessionId))
+    if (this.#upstream !== null && !connection.handshake.createsSession && !this.#asked.has(connection.sessionId))
       this.#revalidate(connection, this.#upstream);
   }
 
@@ -185,15 +187,17 @@ export class SessionOpening {
   }
 
   #create(connection: ClientConnection, upstream: Upstream): void {
-    const sessionId = this.#sessionIds?.next(this.#options.database.sessions) as SessionId;
-    connection.createsSession = true;
+    const sessionId = required(this.#sessionIds, "Only a server with a role creates sessions.").next(
+      this.#options.database.sessions,
+    );
+    connection.handshake.createsSession = true;
     this.#attach(connection, sessionId);
     this.#askFor(connection, upstream);
   }
 
   /** Requests to the last leader were not executed if there is a new epoch. In the same epoch, this is unknown. */
   #askAgain(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
-    if (!connection.createsSession) this.#revalidate(connection, upstream);
+    if (!connection.handshake.createsSession) this.#revalidate(connection, upstream);
     else if (newEpoch) this.#askFor(connection, upstream);
     else this.#connections.end(connection);
   }
@@ -226,7 +230,7 @@ export class SessionOpening {
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
     // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests right behind it.
-    connection.mayBeAbandoned =
+    connection.handshake.mayBeAbandoned =
       lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen) || connection.socket < (previous?.socket ?? 0);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
@@ -235,15 +239,15 @@ export class SessionOpening {
   #attach(connection: ClientConnection, sessionId: SessionId): void {
     connection.sessionId = sessionId;
     // The leader starts the session's timeout when it gets the request that follows.
-    connection.leaseFromMs = this.#options.environment.monotonicMs();
+    connection.lease.fromMs = this.#options.environment.monotonicMs();
     connection.decoder.limit = this.#options.config.juteMaxBuffer;
     this.#connections.bySession.set(sessionId, connection);
     this.#connections.step(connection, "SESSION_REQUESTED");
     this.#leases.send({ type: "SESSION_REQUESTED" });
   }
 
-  #readOnlyByte({ sendsReadOnly }: ClientConnection): ReadOnlyByte {
-    return sendsReadOnly ? this.#upstream?.mode === "read-only" : null;
+  #readOnlyByte({ handshake }: ClientConnection): ReadOnlyByte {
+    return handshake.sendsReadOnly ? this.#upstream?.mode === "read-only" : null;
   }
 
   #countSent(connection: ClientConnection): void {

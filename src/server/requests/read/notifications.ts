@@ -61,7 +61,7 @@ export class Notifications {
     this.#counters.watchersReached[type - 1]?.add(watchers.length);
     for (let i = 0; i < watchers.length; i++) {
       const watcher = watchers[i]!;
-      if (acl !== null && !checkAcl(acl, Perms.READ, watcher.authInfo)) continue;
+      if (acl !== null && !checkAcl(acl, Perms.READ, watcher.login.authInfo)) continue;
       this.#send(watcher, event);
       watcher.written();
     }

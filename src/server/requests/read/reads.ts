@@ -312,8 +312,8 @@ export class Reads {
   }
 
   #whoAmI(connection: ClientConnection, writer: JuteWriter): number {
-    writer.vectorCount(connection.authInfo.length);
-    for (const { scheme, id } of connection.authInfo) {
+    writer.vectorCount(connection.login.authInfo.length);
+    for (const { scheme, id } of connection.login.authInfo) {
       writer.ustring(scheme);
       // The part after the colon is a hash of the password.
       writer.ustring(scheme === "digest" ? id.slice(0, id.indexOf(":")) : id);
@@ -390,7 +390,7 @@ export class Reads {
 
   #allows(connection: ClientConnection, node: Znode, perms: number): boolean {
     if (this.#database.tree.aclKey(node) === OPEN_ACL_KEY || this.#skipAcl) return true;
-    return this.#database.allows(node, perms, connection.authInfo);
+    return this.#database.allows(node, perms, connection.login.authInfo);
   }
 }
 

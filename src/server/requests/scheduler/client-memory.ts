@@ -34,9 +34,10 @@ export class ClientMemory {
   }
 
   of(connection: ClientConnection): number {
-    const { unsent, decoder, queue, deferred, identityBytes } = connection;
+    const { unsent, decoder, queue, account, login } = connection;
+    const { deferred } = account;
     const requests = decoder.pending + bytesOf(queue.head) + bytesOf(deferred);
-    return unsent + requests + identityBytes + this.#options.watchBytes(connection);
+    return unsent + requests + login.identityBytes + this.#options.watchBytes(connection);
   }
 
   /** To be called at the end of each turn. */

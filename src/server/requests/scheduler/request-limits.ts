@@ -33,16 +33,16 @@ export class RequestLimits {
   exceededBy(connection: ClientConnection): boolean {
     if (connection.owed > HIGH_WATER_BYTES) return true;
     // Reads that wait for a write are all executed at once when the write is applied.
-    if (connection.work > WORK_OF_TURN || connection.queue.work > WORK_OF_TURN) return true;
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.weight > 1) return true;
+    if (connection.account.work > WORK_OF_TURN || connection.queue.work > WORK_OF_TURN) return true;
+    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.account.weight > 1) return true;
     return this.#counters.outstanding > this.#settings.globalOutstandingLimit && connection.queue.length > 0;
   }
 
   /** Whether a paused connection may be read again. */
   allows(connection: ClientConnection): boolean {
     if (connection.owed > LOW_WATER_BYTES) return false;
-    if (connection.queue.work > WORK_OF_TURN / 2 || (this.full && connection.deferred === null)) return false;
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.weight > 1) return false;
+    if (connection.queue.work > WORK_OF_TURN / 2 || (this.full && connection.account.deferred === null)) return false;
+    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) return false;
     return this.#counters.outstanding <= this.#settings.globalOutstandingLimit || connection.queue.length === 0;
   }
 
@@ -64,14 +64,14 @@ export class RequestLimits {
       this.#counters.largeRequestsRejected++;
       return `its request of ${length} bytes and others would take more than largeRequestMaxBytes`;
     }
-    connection.largeBytes = length;
+    connection.account.largeBytes = length;
     this.#largeBytes += length;
     return null;
   }
 
   /** Removes the connection's large request, if there is one, from the total. */
   release(connection: ClientConnection): void {
-    this.#largeBytes -= connection.largeBytes;
-    connection.largeBytes = 0;
+    this.#largeBytes -= connection.account.largeBytes;
+    connection.account.largeBytes = 0;
   }
 }

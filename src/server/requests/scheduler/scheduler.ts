@@ -2,6 +2,8 @@
  * Decides which connection is read in a turn of the event loop, and for how long, so that no client can keep the others
  * waiting. It can delay a connection but never reorder its requests: the order within a session is in requests.ts.
  */
+
+import { assert } from "../../../common/assert.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { canBePaused, isPaused } from "../connection/connection-table.ts";
@@ -89,9 +91,9 @@ export class Scheduler {
 
   /** Passes the requests that have arrived to the executor, until the connection must be paused. */
   read(connection: ClientConnection): void {
-    if (connection.parsing) return;
-    connection.parsing = true;
-    if (connection.turn !== this.#turn) this.#beginTurnOf(connection);
+    if (connection.account.parsing) return;
+    connection.account.parsing = true;
+    if (connection.account.turn !== this.#turn) this.#beginTurnOf(connection);
     try {
       this.#readFrames(connection);
     } catch (error) {
@@ -100,13 +102,14 @@ export class Scheduler {
       this.#options.counters.malformedRequests++;
       this.#connections.drop(connection, error.message);
     } finally {
-      connection.parsing = false;
+      connection.account.parsing = false;
     }
   }
 
   /** Pauses the connection. When it is resumed, this request is executed before any other is read. */
   defer(connection: ClientConnection, request: PendingRequest): void {
-    connection.deferred = request;
+    assert(connection.account.deferred === null, "Nothing is read after a deferred request.");
+    connection.account.deferred = request;
     this.#pause(connection);
   }
 
@@ -125,7 +128,7 @@ export class Scheduler {
   forget(connection: ClientConnection): void {
     for (let request = connection.queue.head; request !== null; request = request.next) this.dequeued(request);
     this.#limits.release(connection);
-    connection.deferred = null;
+    connection.account.deferred = null;
   }
 
   /** All connections have been dropped. */
@@ -159,8 +162,8 @@ export class Scheduler {
 
   /** Estimates the write's cost, and returns whether it may be submitted now. */
   admitsWrite(connection: ClientConnection, request: PendingRequest): boolean {
-    const own = workOfWrite(request.op, request.bytes, request.start, request.end, connection.identityBytes);
-    request.work = own + connection.workOfEvents + workOfIdentities(connection);
+    const own = workOfWrite(request.op, request.bytes, request.start, request.end, connection.login.identityBytes);
+    request.work = own + connection.account.workOfEvents + workOfIdentities(connection.login);
     if (own >= COSTLY_WORK && mayBeCostly(request.op) && !this.#admitsCostly(own, true)) return false;
     // Nobody may keep the costly requests of others waiting with a stream of costly writes.
     return !(isCostly(request) && this.#costlyWaits);
@@ -179,29 +182,29 @@ export class Scheduler {
   /** A read was answered. If this fills the turn, its client must wait for a later one. */
   answered(connection: ClientConnection, op: number, recordBytes: number, replyBytes: number): void {
     const work = workOfRead(op, recordBytes, replyBytes, this.#options.database);
-    connection.work += connection.weight * work;
+    connection.account.work += connection.account.weight * work;
     const countedAtAdmission = work >= COSTLY_WORK && mayBeCostly(op);
     if (work < NOTABLE_WORK || countedAtAdmission) return;
     this.#costlyWork += work;
-    if (this.#isFull) connection.work += WORK_OF_TURN;
+    if (this.#isFull) connection.account.work += WORK_OF_TURN;
   }
 
   /** An auth or SASL request was received. */
   loginReceived(connection: ClientConnection, op: number, recordBytes: number): void {
-    connection.work += workOfLogin(op, recordBytes, connection.authInfo.length);
+    connection.account.work += workOfLogin(op, recordBytes, connection.login.authInfo.length);
   }
 
   /** A write or a sync was submitted to the ensemble. */
   submitted(connection: ClientConnection, request: PendingRequest): void {
     const isSync = kindOf(request.op) === RequestKind.sync;
-    connection.work += isSync ? workOfIdentities(connection) : WORK_OF_WRITE + request.work;
+    connection.account.work += isSync ? workOfIdentities(connection.login) : WORK_OF_WRITE + request.work;
     if (isCostly(request)) this.#costlyWrites++;
   }
 
   /** A txn was applied. `connection`: that of its session, if the session is connected to this server. */
   applied(connection: ClientConnection | undefined): void {
     const { watchesFired } = this.#options.counters;
-    if (connection !== undefined) connection.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
+    if (connection !== undefined) connection.account.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
     this.#eventsBefore = watchesFired;
   }
 
@@ -227,14 +230,14 @@ export class Scheduler {
 
   #beginTurnOf(connection: ClientConnection): void {
     const { nowMs } = this.#executor;
-    if (connection.work > 0 && connection.work < INTERACTIVE_WORK && connection.queue.length === 0) {
+    if (connection.account.work > 0 && connection.account.work < INTERACTIVE_WORK && connection.queue.length === 0) {
       this.#interactive = connection;
       this.#interactiveUntilMs = nowMs + INTERACTIVE_MS;
     }
-    connection.turn = this.#turn;
-    connection.work = 0;
+    connection.account.turn = this.#turn;
+    connection.account.work = 0;
     const yields = connection !== this.#interactive && nowMs < this.#interactiveUntilMs;
-    connection.weight = yields ? WEIGHT_BESIDE_INTERACTIVE : 1;
+    connection.account.weight = yields ? WEIGHT_BESIDE_INTERACTIVE : 1;
   }
 
   #readFrames(connection: ClientConnection): void {
@@ -242,7 +245,7 @@ export class Scheduler {
     const executor = this.#executor;
     const limits = this.#limits;
     // All requests that are read now have waited for the same time.
-    const late = limits.isLate(connection.waitingSinceMs, executor.nowMs);
+    const late = limits.isLate(connection.account.waitingSinceMs, executor.nowMs);
     // The first request is not prefetched, because usually there is no other.
     for (let prefetched = 1; executor.accepts(connection); prefetched--) {
       if (limits.full && canBePaused[connection.state]) return this.#pause(connection);
@@ -269,7 +272,7 @@ export class Scheduler {
 
   #pause(connection: ClientConnection): void {
     if (!canBePaused[connection.state]) return;
-    connection.waitingSinceMs = Math.min(connection.waitingSinceMs, this.#executor.nowMs);
+    connection.account.waitingSinceMs = Math.min(connection.account.waitingSinceMs, this.#executor.nowMs);
     this.#connections.step(connection, "PAUSED");
     this.#paused.push(connection);
   }
@@ -289,7 +292,7 @@ export class Scheduler {
       if (!awaitsTurn && isRunnable(connection.queue.head)) this.#executor.advance(connection);
       if (awaitsTurn || !this.#mayResume(connection)) {
         again ||= awaitsTurn || isRunnable(connection.queue.head);
-        this.#costlyWaits ||= isCostly(connection.deferred);
+        this.#costlyWaits ||= isCostly(connection.account.deferred);
         // Its answers may wait for a lease, and its pings for those answers. It has accepted all earlier output.
         if (!awaitsTurn && connection.outputOfTurn > 0 && !connection.writing) heard(connection);
         waiting.push(connection);
@@ -297,21 +300,21 @@ export class Scheduler {
       }
       heard(connection);
       this.#resume(connection);
-      work += connection.work;
-      again ||= connection.work > WORK_OF_TURN || isCostly(connection.deferred);
+      work += connection.account.work;
+      again ||= connection.account.work > WORK_OF_TURN || isCostly(connection.account.deferred);
     }
     this.#paused = waiting.concat(this.#paused);
     return again;
   }
 
   /** Whether the connection has had its share of this turn, or its next request does not fit into it. */
-  #awaitsTurn({ turn, work, deferred, queue }: ClientConnection): boolean {
+  #awaitsTurn({ account: { turn, work, deferred }, queue }: ClientConnection): boolean {
     if (turn === this.#turn && work > WORK_OF_TURN) return true;
     return this.#isFull && (isRunnable(queue.head) || isCostly(deferred));
   }
 
   #mayResume(connection: ClientConnection): boolean {
-    const { deferred } = connection;
+    const { deferred } = connection.account;
     if (deferred !== null) {
       if (this.#executor.isBlocked(connection)) return false;
       if (isCostly(deferred) && kindOf(deferred.op) === RequestKind.write && this.#costlyWrites > 0) return false;
@@ -321,11 +324,11 @@ export class Scheduler {
 
   #resume(connection: ClientConnection): void {
     this.#connections.step(connection, "RESUMED");
-    const { deferred } = connection;
-    connection.deferred = null;
+    const { deferred } = connection.account;
+    connection.account.deferred = null;
     if (deferred !== null) this.#executeDeferred(connection, deferred);
     this.read(connection);
-    if (!isPaused[connection.state]) connection.waitingSinceMs = Number.POSITIVE_INFINITY;
+    if (!isPaused[connection.state]) connection.account.waitingSinceMs = Number.POSITIVE_INFINITY;
   }
 
   #executeDeferred(connection: ClientConnection, request: PendingRequest): void {
