@@ -3,28 +3,42 @@ import { dirname, relative, resolve } from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { inCheckout } from "./src/testing/support/checkout.ts";
 
-/** Tests that run the build, a browser or other software as processes. */
-const SYSTEM = [
-  "test/**/*.test.ts",
-  "bench/load/jobs/*.test.ts",
-  "linearizability/checker/end-to-end.test.ts",
-  "linearizability/{cluster,planted-faults}/**/*.test.ts",
-  "model-tests/suite/main.test.ts",
-  "model-tests/mutants/servers-mutants.test.ts",
-  "model-tests/conformance/traces/ensemble.test.ts",
-  "scripts/conventions/*.test.ts",
-  "scripts/diagrams/fonts.test.ts",
-];
-/** `npm run check` builds the image for the deployments, and installs other people's tools for the consumers. */
-const ONLY_IN_CHECK = ["deployments", "consumers"].flatMap((name) =>
-  process.env[name.toUpperCase()] === undefined ? `test/${name}/**` : [],
-);
-/** Searches, simulations and whatever else is generated from models and charts. */
-const MODELS = [
-  "model-tests/**/*.test.ts",
-  "linearizability/{checker/self-test,simulation}/**/*.test.ts",
-  "scripts/{chart-coverage,diagrams}/*.test.ts",
-];
+/**
+ * A test file belongs to the first project that names it, and otherwise to `unit`. `npm test` runs `core` and `unit`, and
+ * `npm run check` the others.
+ */
+const PROJECTS = {
+  /** Transcripts, saved regressions, generated paths, small searches, and one run of real processes. */
+  core: [
+    "model-tests/{scenarios,checker,mutants}/*.test.ts",
+    "model-tests/conformance/paths/{paths,recovery}.test.ts",
+    "model-tests/conformance/parity/shape.test.ts",
+    "model-tests/models/{zab,tree}.test.ts",
+    "linearizability/simulation/regressions.test.ts",
+    "linearizability/checker/end-to-end.test.ts",
+    "linearizability/planted-faults/*.test.ts",
+  ],
+  /** Tests that need processes, a browser, other software or Linux. */
+  system: [
+    "test/**/*.test.ts",
+    "bench/load/jobs/*.test.ts",
+    "linearizability/cluster/**/*.test.ts",
+    "model-tests/suite/main.test.ts",
+    "model-tests/conformance/traces/ensemble.test.ts",
+    "scripts/{check,conventions}/*.test.ts",
+    "scripts/diagrams/fonts.test.ts",
+    "src/cli/start/free-ports.test.ts",
+    "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
+    "src/host/http/http-service.test.ts",
+    "src/host/tls/{certificate-stores,same-name-issuer,tls-transport}.test.ts",
+  ],
+  /** Searches, simulations and whatever else is generated from models and charts. */
+  models: [
+    "model-tests/**/*.test.ts",
+    "linearizability/{checker/self-test,simulation}/**/*.test.ts",
+    "scripts/{chart-coverage,diagrams}/*.test.ts",
+  ],
+};
 
 /**
  * Lets test files import the compiled modules in `build/`, which Node loads by itself. Simulations run about twice as fast as on modules
@@ -61,16 +75,17 @@ export default defineConfig({
   test: {
     // Projects start in alphabetical order. So the short unit tests come last, and both workers finish at the same time.
     projects: [
-      {
-        extends: true,
-        plugins: [fromBuild()],
-        test: { name: "models", include: MODELS, exclude: SYSTEM, globalSetup: "test/global-setup.ts" },
-      },
-      {
-        extends: true,
-        test: { name: "system", include: SYSTEM, exclude: ONLY_IN_CHECK, globalSetup: "test/global-setup.ts" },
-      },
-      { extends: true, test: { name: "unit", exclude: [...MODELS, ...SYSTEM] } },
+      ...Object.entries(PROJECTS).map(([name, include], index) => ({
+        extends: true as const,
+        plugins: name === "system" ? [] : [fromBuild()],
+        test: {
+          name,
+          include,
+          exclude: Object.values(PROJECTS).slice(0, index).flat(),
+          globalSetup: "test/global-setup.ts",
+        },
+      })),
+      { extends: true, test: { name: "unit", exclude: Object.values(PROJECTS).flat() } },
     ],
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],
     coverage: {

@@ -203,8 +203,8 @@ async function runEvents(
   const seed = new SeedFile(dataDir);
   try {
     for (const scenario of events) {
-      // These two start servers of their own.
-      for (const system of ["bare-socket", "socket-thread"].includes(scenario.event) ? systems.slice(0, 1) : systems) {
+      // This one starts a server of its own.
+      for (const system of scenario.event === "bare-socket" ? systems.slice(0, 1) : systems) {
         const what = `${scenario.title} · ${system.name}`;
         progress.doing(what);
         try {

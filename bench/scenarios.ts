@@ -32,7 +32,6 @@ export type EventName =
   | "growth"
   | "many-watches"
   | "observers"
-  | "socket-thread"
   | "storm"
   | "idle"
   | "fan-out"
@@ -189,7 +188,6 @@ export const SCENARIOS: readonly Scenario[] = [
   event("join", 3, 60, "A follower with an empty disk joins, 3 million znodes", ["large"]),
   event("growth", 1, 200, "From 10,000 to 10 million znodes", ["large"]),
   event("observers", 3, 60, "What observers cost their leader", ["large"]),
-  event("socket-thread", 1, 50, "A prototype with the sockets on a second thread", []),
   event("many-watches", 1, 60, "Millions of watches", ["large"]),
 ].filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
 

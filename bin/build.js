@@ -14,8 +14,10 @@ const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
 const COMPILER = join(ROOT, "node_modules", "@typescript", "native", "bin", "tsc");
 const PAGES = join(BUILD, "scripts", "web", "main.js");
 const COMPILED = require("../tsconfig.build.json").include;
-/** The pages contain the diagrams. */
-const SOURCES = [...COMPILED, "bin", "docs/charts"];
+const SOURCES = [...COMPILED, "bin"];
+/** The pages contain the layouts of the charts, which depend only on these folders. */
+const ATLAS = join(BUILD, "scripts", "diagrams", "write-atlas.js");
+const ATLAS_SOURCES = ["spec", "scripts", "src/web", "src/common/charts"];
 const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
 const USAGE =
   "npm run build\n\nBrings build/ up to date with the sources, if it is not. The commands do so by themselves.";
@@ -36,14 +38,14 @@ function newestChange(path) {
   return newest;
 }
 
-function sourcesChangedMs() {
-  const times = SOURCES.map((folder) => newestChange(join(ROOT, folder)));
+function sourcesChangedMs(folders = SOURCES) {
+  const times = folders.map((folder) => newestChange(join(ROOT, folder)));
   return Math.max(...times, ...CONFIGURATION.map((file) => statSync(join(ROOT, file)).mtimeMs));
 }
 
-function isFresh() {
+function isFresh(folders = SOURCES) {
   // The stamp has the modification time of the sources at the build; file systems may round it.
-  return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs();
+  return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs(folders);
 }
 
 /** The process that creates the lock builds; the others wait. A lock whose process has ended is taken over. */
@@ -116,6 +118,7 @@ function compile() {
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
   removeStaleOutput();
   bindImports();
+  if (!isFresh(ATLAS_SOURCES)) run(ATLAS);
   run(PAGES);
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);

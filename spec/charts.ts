@@ -44,7 +44,7 @@ import { scrubMachine } from "./storage/scrub.machine.ts";
 import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 
 export interface Chart {
-  /** The heading under which docs/charts/index.html lists it. */
+  /** The heading under which build/charts/index.html lists it. */
   readonly role: "Ensemble" | "Sessions" | "Storage" | "Client";
   /** One sentence for the diagram's heading: what the chart describes, and how many instances run. */
   readonly title: string;

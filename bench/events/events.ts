@@ -15,7 +15,6 @@ import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
 import { fanOut, idle, storm, watches } from "./many-sessions.ts";
 import { observers } from "./observers.ts";
-import { socketThread } from "./socket-thread.ts";
 import { largeTree, recovery, snapshot, start } from "./starting.ts";
 import { rollingRestart, survivingWriters } from "./surviving-writers.ts";
 import { watched } from "./watched.ts";
@@ -56,7 +55,6 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   growth,
   "many-watches": manyWatches,
   observers,
-  "socket-thread": socketThread,
   storm,
   idle,
   "fan-out": fanOut,

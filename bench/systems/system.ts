@@ -47,7 +47,6 @@ export function tlsSettings(directory: string): readonly string[] {
 }
 
 const PROBE = new URL("../probe/server-probe.js", import.meta.url).href;
-const SOCKET_THREAD = new URL("../probe/socket-thread.js", import.meta.url).href;
 const PLANTED = new URL("../probe/planted-slowdown.js", import.meta.url).href;
 
 export interface ZoetropeOptions {
@@ -58,8 +57,6 @@ export interface ZoetropeOptions {
   readonly build?: string | null;
   /** Percentage of additional CPU time per request, to prove that it is noticed. */
   readonly plantedPercent?: number;
-  /** Whether to load the prototype of a thread for sockets. */
-  readonly socketThread?: boolean;
   /** Whether to load the probe. */
   readonly probe?: boolean;
 }
@@ -76,11 +73,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
   const { profileDir = null } = options;
   const profiling = profileDir === null ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileDir}`];
   const probed = options.probe ?? true;
-  const loaded = [
-    ...(probed ? [PROBE] : []),
-    ...(planted > 0 ? [PLANTED] : []),
-    ...(options.socketThread ? [SOCKET_THREAD] : []),
-  ].flatMap((url) => ["--import", url]);
+  const loaded = [...(probed ? [PROBE] : []), ...(planted > 0 ? [PLANTED] : [])].flatMap((url) => ["--import", url]);
   const what = options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
   return {
     name: options.name ?? basename(directory),

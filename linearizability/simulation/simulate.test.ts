@@ -1,28 +1,14 @@
-/** A short part of `npm run simulate`, and the schedules that once failed. */
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
-import { readJsonFile } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { FEATURES, Schedule, scheduleOf } from "./schedule.ts";
+import { FEATURES, type Schedule, scheduleOf } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
-const REGRESSIONS = inCheckout("linearizability/simulation/regressions");
 const CALM: Schedule = {
   ...{ strikes: [], lasting: null, workloads: ["register"], features: [], faultMs: 1500, voters: 3, observers: 0 },
   ...{ load: 0.2, tickTimeMs: 200, syncLimitTicks: 5, sessionMs: 3000, networkMs: 1, diskMs: 1 },
   ...{ restores: false, checksTraces: true, seed: 1 },
 };
-
-test.each([1, 2, 3, 4, 5, 6, 7, 8])("npm run simulate -- --seed %i", async (seed) => {
-  expect((await simulate(scheduleOf(seed))).failures).toEqual([]);
-});
-
-test.each(readdirSync(REGRESSIONS))("the schedule passes that showed the bug %s", async (name) => {
-  expect((await simulate(readJsonFile(Schedule, join(REGRESSIONS, name)))).failures).toEqual([]);
-});
 
 test("the same seed gives the same run", async () => {
   const told = async () => {

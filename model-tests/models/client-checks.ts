@@ -3,7 +3,7 @@
 import type { Check } from "../checker/check.ts";
 import { type StateProperty, sometimes } from "../checker/model.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "./replay/counter-model.ts";
-import { QUICK_REPLAY_BOUNDS, REPLAY_BOUNDS, replayBoundsText, replayModel } from "./replay/replay-model.ts";
+import { REPLAY_BOUNDS, replayBoundsText, replayModel } from "./replay/replay-model.ts";
 import { ANY_LAG, boundsText, type SessionBounds, sessionModel } from "./sessions/session-model.ts";
 import { PRODUCTION_SESSIONS } from "./sessions/session-rules.ts";
 import type { SessionState } from "./sessions/world-state.ts";
@@ -114,12 +114,6 @@ export const CLIENT_CHECKS: readonly Check[] = [
     bounds: replayBoundsText(REPLAY_BOUNDS),
     length: "quick",
     load: async () => replayModel({ bounds: REPLAY_BOUNDS }),
-  },
-  {
-    name: "replay/short",
-    bounds: replayBoundsText(QUICK_REPLAY_BOUNDS),
-    length: "quick",
-    load: async () => replayModel({ bounds: QUICK_REPLAY_BOUNDS }),
   },
   {
     name: "counter",

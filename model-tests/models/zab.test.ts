@@ -2,18 +2,18 @@ import { expect, test, vi } from "vitest";
 import { ZAB_INVARIANTS, ZAB_LIVENESS, ZAB_STEP_INVARIANTS } from "../../spec/invariants/zab.invariants.ts";
 import { explore } from "../checker/explorer.ts";
 import type { Words } from "../checker/model.ts";
-import { verdictOf } from "../checker/report.ts";
-import { runMutant } from "../checker/run-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
-import { MC1, ZAB_CHECKS } from "./zab/zab-checks.ts";
+import { MC1, ONE_CRASH } from "./zab/zab-checks.ts";
 import { zabModel } from "./zab/zab-model.ts";
 
-// Visits hundreds of thousands of states, possibly on a busy machine.
+// Visits thousands of states, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
 
-// The others take longer: see `npm run check:model`.
-test.for(ZAB_CHECKS.filter(({ name }) => name === "mc10"))("$name holds", async ({ load }) => {
-  expect(verdictOf(explore(await load(), { symmetry: true }))).toBe("holds");
+// `npm run check:model` has the larger searches.
+test("Zab's invariants hold for three servers and a txn, whoever crashes at whatever moment", () => {
+  const report = explore(zabModel({ bounds: ONE_CRASH }), { symmetry: true });
+  expect(report).toMatchObject({ complete: true, violations: [] });
+  expect(report.distinct).toBeGreaterThan(5000);
 });
 
 /**
@@ -97,30 +97,3 @@ test("each of Zab's invariants detects a faulty variant", () => {
   const names = [...ZAB_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS].map(({ id, name }) => `${id} ${name}`);
   expect(names.filter((name) => !killers.has(name))).toEqual([]);
 });
-
-/** Each of these takes a second or more, and most invariants detect a faster one too; `npm run check:mutants` runs all. */
-const SLOW = [
-  "M01 history is logged after UPTODATE",
-  "M02 NEWLEADER is acknowledged before the fsync",
-  "M03 currentEpoch is written before the history",
-  "M04 history is acknowledged and not applied",
-  "M12 a received snapshot stays in memory",
-  "M13 an incomplete snapshot is loaded after a crash",
-  "M15 logged txns are not replayed when a role ends",
-  "M16 truncation removes too much",
-  "M18 a truncation that fails is ignored",
-  "M20 a server that lost its disk votes",
-  "M38 a proposal is acknowledged before the fsync",
-  "M39 the leader's own ack counts twice, N=5",
-  "a log cannot be truncated",
-  "a proposal is applied when it is logged",
-  "a role counts the acks of a disconnected learner",
-  "uncommitted txns are applied in the next role",
-];
-
-test.for(ZAB_PRODUCTION_MUTANTS.filter(({ name }) => !SLOW.includes(name)))(
-  "$name is killed by $killer, on its shortest trace",
-  async (mutant) => {
-    expect(await runMutant(mutant)).toMatchObject({ killed: true });
-  },
-);

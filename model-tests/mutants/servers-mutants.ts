@@ -406,7 +406,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "a write does not wait for earlier syncs",
     story: "It is committed first, and a read that was sent before it sees it.",
     file: `${REQUESTS}/requests.js`,
-    before: "connection.queue.syncs > 0",
+    before: /(?<=return )connection\.queue\.syncs > 0/,
     after: "false",
     bounds: SLOW_SYNC,
     killer: "NoWriteOvertakes",

@@ -6,7 +6,7 @@ import { Leases } from "../../src/server/requests/connection/leases.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
 
-const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
+const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
 interface Scene {

@@ -14,7 +14,7 @@ import { connectFrame, RawClient, replyIn, request } from "../../src/testing/sup
 import * as op from "../../src/testing/support/raw-requests.ts";
 import { World } from "./world.ts";
 
-const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 4);
+const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
 const greeting = (sessionId: bigint, lastZxidSeen = 0) => connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });

@@ -9,29 +9,25 @@ describe.for([
   const ids = Array.from({ length: servers }, (_, at) => at + 1);
   const links = ids.flatMap((a) => ids.filter((b) => (directed ? a !== b : a < b)).map((b) => [a, b] as const));
 
-  // `npm run check -- partitions` takes all parts.
-  test.for(Array.from({ length: process.env["PARTITIONS"] === undefined ? 1 : parts }, (_, at) => parts - 1 - at))(
-    "part %i",
-    async (part) => {
-      const wrong: string[] = [];
-      for (let broken = part; broken < 2 ** links.length; broken += parts) {
-        const cut = links.filter((_, bit) => (broken >> bit) & 1);
-        const works = (a: number, b: number) => !cut.some((link) => link.includes(a) && link.includes(b));
-        const hasQuorum = (a: number) => ids.filter((b) => a === b || works(a, b)).length > servers / 2;
-        const { world, leader } = await serving(servers, { seed: broken });
-        for (const [a, b] of cut) {
-          world.network.cut(`s${a}`, `s${b}`);
-          if (!directed) world.network.cut(`s${b}`, `s${a}`);
-        }
-        const tookMs = await untilReplaced(world, 4000);
-        const isReplaced = tookMs < 3999;
-        const staysMs = isReplaced ? await untilReplaced(world, 2000) : 2000;
-        if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999)
-          wrong.push(
-            `leader ${leader.id}, without ${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
-          );
+  test.for(Array.from({ length: parts }, (_, part) => part))("part %i", async (part) => {
+    const wrong: string[] = [];
+    for (let broken = part; broken < 2 ** links.length; broken += parts) {
+      const cut = links.filter((_, bit) => (broken >> bit) & 1);
+      const works = (a: number, b: number) => !cut.some((link) => link.includes(a) && link.includes(b));
+      const hasQuorum = (a: number) => ids.filter((b) => a === b || works(a, b)).length > servers / 2;
+      const { world, leader } = await serving(servers, { seed: broken });
+      for (const [a, b] of cut) {
+        world.network.cut(`s${a}`, `s${b}`);
+        if (!directed) world.network.cut(`s${b}`, `s${a}`);
       }
-      expect(wrong).toEqual([]);
-    },
-  );
+      const tookMs = await untilReplaced(world, 4000);
+      const isReplaced = tookMs < 3999;
+      const staysMs = isReplaced ? await untilReplaced(world, 2000) : 2000;
+      if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999)
+        wrong.push(
+          `leader ${leader.id}, without ${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
+        );
+    }
+    expect(wrong).toEqual([]);
+  });
 });

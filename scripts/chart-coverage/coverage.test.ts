@@ -2,14 +2,11 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { charts } from "../../spec/charts.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import type { CoverageData } from "../diagrams/coverage.ts";
+import { COVERAGE_FILE, type CoverageData } from "../diagrams/coverage.ts";
 import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
-const FILE = inCheckout("docs/charts/coverage.json");
-const REMEDY =
-  "docs/charts/coverage.json is stale: run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
-const data = JSON.parse(readFileSync(FILE, "utf8")) as CoverageData;
+const REMEDY = "coverage.json is stale: run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
+const data = JSON.parse(readFileSync(COVERAGE_FILE, "utf8")) as CoverageData;
 
 test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {
   const transitions = [...new ChartCoverage(machine).taken.keys()].sort();

@@ -1,12 +1,10 @@
-/** `npm run tool -- chart-coverage`: measures which transitions are taken and writes docs/charts/coverage.json for the diagrams. */
+/** `npm run tool -- chart-coverage`: measures which transitions are taken and writes scripts/chart-coverage/coverage.json for the diagrams. */
 
-import { join } from "node:path";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatRow } from "../../src/cli/table.ts";
 import { COVERAGE_SOURCES } from "../../src/web/viewer/atlas.ts";
-import { CoverageData } from "../diagrams/coverage.ts";
-import { COVERAGE_FILE } from "../diagrams/files.ts";
+import { COVERAGE_FILE, CoverageData } from "../diagrams/coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const SEEDS = 40;
@@ -15,7 +13,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const command = commandLine(
   "npm run tool -- chart-coverage",
   `Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes
-  of CPU), and writes docs/charts/coverage.json for npm run diagrams.`,
+  of CPU), and writes scripts/chart-coverage/coverage.json for npm run diagrams.`,
 );
 
 await runTool(command, async () => {
@@ -24,7 +22,7 @@ await runTool(command, async () => {
     checks: [
       ["mc1/slice", 60_000],
       ["repair/break", 20_000],
-      ["election/MC4 slice", 30_000],
+      ["election/MC4 crash", 30_000],
       ["election/MC4 observer", 30_000],
       ["election/MC4 new epoch", 60_000],
       ["servers/any fault", 400],
@@ -40,7 +38,7 @@ await runTool(command, async () => {
     walkRounds: 40,
     told: say,
   });
-  const file = join("docs/charts", COVERAGE_FILE);
+  const file = COVERAGE_FILE;
   writeJsonFile(CoverageData, file, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {

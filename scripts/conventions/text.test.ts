@@ -19,6 +19,11 @@ test.each([
     "export let a = 0;",
     "export let: importers would not see it change, because the build copies imports into constants",
   ],
+  [
+    "a.ts",
+    'peer.state.endsWith(".broadcast")',
+    "peer.state.endsWith: the compiler cannot check a part of a state's name; use hasTag or matches",
+  ],
   ["a.md", "`npm run dance`", "dance: no such npm script"],
   ["a.md", "npm start.", "start: no such npm script"],
   ["a.ts", '"npm run tool -- dance"', "dance: no such tool"],

@@ -61,6 +61,10 @@ function rulesFor(files: Files): Rule[] {
   return [
     { pattern: /(?<![\w.~$}])\/(work|root|home|Users|mnt)\/[\w.-]+/g, problem: "an absolute path of some machine" },
     { pattern: /\b(TODO|FIXME|XXX)\b|\b(test|it|describe)\.todo\b/g, problem: "finish it or file an issue" },
+    {
+      pattern: /\b(chart|peer|runner)\.state\.(startsWith|endsWith|includes|split)\b/g,
+      problem: "the compiler cannot check a part of a state's name; use hasTag or matches",
+    },
     // See `bindImports` in bin/build.js.
     {
       pattern: /^export (let|var)\b/g,

@@ -3,6 +3,7 @@
  * have no marks. Keys are "path EVENT#index", as in chart-model.ts.
  */
 import * as S from "effect/Schema";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/atlas.ts";
 
 export interface Coverage {
@@ -28,3 +29,6 @@ export function coverageOf({ charts }: CoverageData, chartId: string): Coverage 
   const known = charts[chartId];
   return known === undefined ? NO_COVERAGE : { taken: (key) => known[key] ?? [] };
 }
+
+/** What `npm run tool -- chart-coverage` has measured. */
+export const COVERAGE_FILE = inCheckout("scripts/chart-coverage/coverage.json");

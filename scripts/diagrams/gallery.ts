@@ -12,7 +12,7 @@ states and the events that lead from one to another. Events are blue if they com
 clock. A stacked box has states inside that are not shown. Dashed boxes are active together. An arrow that begins at the border of a box
 begins in one or all of its states.
 
-In a checkout, open [index.html](index.html) in a browser: it shows the guard, effects, source and checks of each arrow, and lets you fire
+In a checkout, that command also builds a viewer: it shows the guard, effects, source and checks of each arrow, and lets you fire
 events. The pictures with everything have a [legend](how-to-read.svg).
 `;
   return [introduction, ...sections].join("\n");

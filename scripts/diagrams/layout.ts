@@ -1,8 +1,3 @@
-/**
- * Places a chart's boxes, labels and edges with ELK's layered algorithm, top-down. All levels of nesting are laid out
- * together, so that an edge can connect any two states. Positions are absolute, in px.
- */
-import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkExtendedEdge, ElkNode, ElkPoint } from "elkjs/lib/elk-api.js";
 import { isWithin } from "../../src/web/viewer/atlas.ts";
 import { ANYWHERE } from "../../src/web/viewer/picture.tsx";
@@ -10,6 +5,7 @@ import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 import { BOX_PADDING, type Content, labelContent, stateContent } from "./content.ts";
 import type { Coverage } from "./coverage.ts";
 import { backEdges } from "./direction.ts";
+import { layOut } from "./elk.ts";
 import { widthOf } from "./text.ts";
 
 export interface Rect {
@@ -49,7 +45,6 @@ const WIDTHS = { box: 240, label: 200 };
 const DOT = 14;
 const MARGIN = 16;
 // elkjs is a CommonJS module with a default export, which Node wraps in a module object.
-const elk = new ELK.default();
 
 const OPTIONS: Readonly<Record<string, string>> = {
   "elk.algorithm": "layered",
@@ -128,10 +123,7 @@ async function arrange(figure: DrawnChart, coverage: Coverage, headerWidth: (pat
     edges.push(turned ? labelledEdge(index, target, source, content) : labelledEdge(index, source, target, content));
   }
 
-  const graph: ElkNode = await elk.layout<ElkNode>(
-    { id: "figure", children: roots, edges },
-    { layoutOptions: OPTIONS },
-  );
+  const graph = await layOut({ id: "figure", children: roots, edges }, OPTIONS);
   return collect(graph, states, labels);
 }
 

@@ -86,21 +86,20 @@ export async function placeView(whole: DrawnChart, role: string): Promise<Placed
 async function placeOverview(whole: DrawnChart) {
   const depthOf = ({ path }: DrawnState): number => (path === "" ? 0 : path.split(".").length);
   const states = statesIn(whole.root);
-  const tried: string[] = [];
   for (let depth = Math.max(...states.map(depthOf)); depth > 0; depth--) {
     const closed = states.filter((it) => it.children.length > 0 && depthOf(it) === depth).map(({ path }) => path);
     const fitting = [];
     for (const arrangement of ARRANGEMENTS) {
       const placed = await arrange(closing(whole, closed), whole, arrangement);
       const [flaw] = flaws(placed);
-      tried.push(`${placed.width} × ${placed.height} ${flaw ?? ""}`.trim());
       if (placed.width > SCREEN.width || placed.height > SCREEN.height || flaw !== undefined) continue;
       if (placed.height <= VIEWER_HEIGHT) return { placed, arrangement, closed };
       fitting.push({ placed, arrangement, closed });
     }
     if (fitting[0] !== undefined) return fitting[0];
   }
-  throw new Error(`The overview of ${whole.id} does not fit one screen: ${tried.join("; ")}.`);
+  // The build must not fail for the sake of a picture. A test reports it.
+  return { placed: await arrange(whole, whole, NARROW), arrangement: NARROW, closed: [] };
 }
 
 async function placeLegibly(figure: DrawnChart, whole: DrawnChart, arrangements: readonly Arrangement[]) {
@@ -108,7 +107,7 @@ async function placeLegibly(figure: DrawnChart, whole: DrawnChart, arrangements:
     const placed = await arrange(figure, whole, arrangement);
     if (flaws(placed).length === 0) return placed;
   }
-  throw new Error(`No arrangement of ${whole.id} is legible.`);
+  return arrange(figure, whole, NARROW);
 }
 
 async function arrange(

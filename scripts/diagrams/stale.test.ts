@@ -1,27 +1,26 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { fixtures } from "../../model-tests/conformance/parity/fixtures.ts";
 import { drawnChart } from "./chart-model.ts";
 import { NO_COVERAGE } from "./coverage.ts";
-import { COVERAGE_FILE, type DrawnFiles, drawnFiles } from "./files.ts";
+import { COMMITTED, type DrawnFiles, drawnFiles } from "./files.ts";
 import { place } from "./layout.ts";
 import { flaws } from "./legible.ts";
 import { FONT_SIZE } from "./text.ts";
 import { VIEWS } from "./views.ts";
 
-const DIRECTORY = join(import.meta.dirname, "../../docs/charts");
 const REMEDY = "docs/charts is stale: run `npm run diagrams` and commit what it draws";
 
 let drawn: DrawnFiles;
 beforeAll(async () => {
-  drawn = await drawnFiles(DIRECTORY);
+  drawn = await drawnFiles();
 }, 180_000);
 
 test("docs/charts is up to date", () => {
-  const present = existsSync(DIRECTORY) ? readdirSync(DIRECTORY).filter((name) => name !== COVERAGE_FILE) : [];
-  expect(present.sort(), REMEDY).toEqual([...drawn.files.keys()].sort());
-  const stale = [...drawn.files].filter(([name, text]) => readFileSync(join(DIRECTORY, name), "utf8") !== text);
+  const committed = [...drawn.files].filter(([name]) => COMMITTED.files.test(name));
+  expect(readdirSync(COMMITTED.directory).sort(), REMEDY).toEqual(committed.map(([name]) => name).sort());
+  const stale = committed.filter(([name, text]) => readFileSync(join(COMMITTED.directory, name), "utf8") !== text);
   expect(
     stale.map(([name]) => name),
     REMEDY,

@@ -61,7 +61,7 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
     });
   }
   const progress = readJsonFile(Progress, file);
-  const tests = await testFiles(copy, ["unit", "models", ...(system ? ["system"] : [])]);
+  const tests = await testFiles(copy, ["unit", "core", "models", ...(system ? ["system"] : [])]);
   // These compare the charts with their pictures, so they kill a changed chart without judging it.
   const isPicture = (test: string) => Number(test.startsWith("scripts/"));
   const stages = [

@@ -85,7 +85,9 @@ test("a damaged history of comparisons and damaged chart coverage are rejected",
     "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }),
   });
   expect(() => recall(join(folder, "history"))).toThrow("history:2: field changes.get: expected number");
-  await expect(drawnFiles(folder)).rejects.toThrow('coverage.json:5: field charts.peer.X[0]: expected "run" | "path"');
+  await expect(drawnFiles(join(folder, "coverage.json"))).rejects.toThrow(
+    'coverage.json:5: field charts.peer.X[0]: expected "run" | "path"',
+  );
 });
 
 test("a bench result is read as it was written, also with a figure that could not be measured", () => {

@@ -11,7 +11,7 @@ import { Dialogue, type Pair, REFERENCES, type Sides, startSides } from "./dialo
 import { type Act, CLIENTS, scripts } from "./random-steps.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
-const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 120);
+const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 300);
 const ACTS = 40;
 
 for (const reference of REFERENCES)

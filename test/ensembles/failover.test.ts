@@ -8,7 +8,7 @@ import { sleep } from "../../linearizability/cluster/until.ts";
 import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 
-const LEADER_KILLS = Number(process.env["LEADER_KILLS"] ?? 3);
+const LEADER_KILLS = Number(process.env["LEADER_KILLS"] ?? 5);
 const WRITERS = 4;
 
 async function startWriters(ensemble: Ensemble): Promise<SteadyWriter[]> {

@@ -1,4 +1,4 @@
-/** The viewer of charts in a real browser at 1280 × 720: docs/charts/index.html, and the page of a counterexample. */
+/** The viewer of charts in a real browser at 1280 × 720: build/charts/index.html, and the page of a counterexample. */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,11 +6,13 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { drawnFiles, writeFiles } from "../../scripts/diagrams/files.ts";
 import { VIEWS } from "../../scripts/diagrams/views.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
-const INDEX = pathToFileURL(inCheckout("docs/charts/index.html")).href;
+writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
+const INDEX = pathToFileURL(inCheckout("build/charts/index.html")).href;
 const SCREEN = { width: 1280, height: 720 };
 
 describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", () => {

@@ -15,7 +15,7 @@ import { hasOrder, hasWitness } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
 import { logOf } from "./txns.ts";
 
-const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 1500);
+const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 20_000);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const TICK_MS = 1000;
 

@@ -7,7 +7,7 @@ import { electionModel, lockModel, permitModel, readWriteLockModel } from "./hol
 import { recipeProperty } from "./run.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const RUNS = Number(process.env["RECIPE_RUNS"] ?? 4);
+const RUNS = Number(process.env["RECIPE_RUNS"] ?? 25);
 /** With so many runs, each model must have come upon what it is there for. */
 const ENOUGH_RUNS = 20;
 const SHRINK_WITHIN_MS = 30_000;

@@ -10,7 +10,7 @@ import type { ChartSamples } from "./samples.ts";
 /** A failing run prints its seed and can be repeated: `TEST_SEED=… npx vitest run model-tests/conformance/parity`. */
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 /** Walks per chart and round; rounds are repeated until every state was reached. */
-export const RUNS = Number(process.env["PARITY_RUNS"] ?? 30);
+export const RUNS = Number(process.env["PARITY_RUNS"] ?? 100);
 export const STEPS = 120;
 export interface Walker {
   readonly input: unknown;

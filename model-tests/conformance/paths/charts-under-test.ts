@@ -51,8 +51,6 @@ export interface Setting {
   readonly seeds?: readonly (readonly EventObject[])[];
   /** The part of the chart's context that decides about guards, if state and last transition are not sufficient. */
   readonly memory?: (snapshot: AnyMachineSnapshot) => string;
-  /** Whether other settings take almost the same pairs: then only `npm run tool -- paths` tries all pairs in this one. */
-  readonly similar?: boolean;
   rig(): Rig;
 }
 
@@ -178,14 +176,8 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: electionMachine,
     settings: [
       electionSetting("a voter of three", 100, { self: 2, voters: [1, 2, 3], observers: [4], zxid: 5 }),
-      {
-        ...electionSetting("the largest voter", 100, { self: 3, voters: [1, 2, 3], observers: [], zxid: 5 }),
-        similar: true,
-      },
-      {
-        ...electionSetting("a voter without history", 50, { self: 2, voters: [1, 2, 3], observers: [], zxid: -1 }),
-        similar: true,
-      },
+      electionSetting("the largest voter", 100, { self: 3, voters: [1, 2, 3], observers: [], zxid: 5 }),
+      electionSetting("a voter without history", 50, { self: 2, voters: [1, 2, 3], observers: [], zxid: -1 }),
       electionSetting("an observer", 50, { self: 1, voters: [2, 3, 4], observers: [1], zxid: 5 }),
       electionSetting("the only voter", 3, { self: 1, voters: [1], observers: [4], zxid: 5 }),
     ],
@@ -200,7 +192,6 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
           synchronizing: false,
           serving: false,
         }),
-        similar: true,
       },
       {
         ...handlerSetting("late, to a leader that serves", 60, {
@@ -208,7 +199,6 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
           synchronizing: true,
           serving: true,
         }),
-        similar: true,
       },
     ],
   },
@@ -255,10 +245,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: leadershipTransferMachine,
     settings: [
       transferSetting("with two followers", 75, { dispensable: true, connected: true }),
-      {
-        ...transferSetting("whose successor has no election connection", 70, { dispensable: true, connected: false }),
-        similar: true,
-      },
+      transferSetting("whose successor has no election connection", 70, { dispensable: true, connected: false }),
       transferSetting("with the successor alone", 70, { dispensable: false, connected: true }),
     ],
   },
@@ -308,14 +295,13 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
           login: true,
           writableFirst: true,
         }),
-        similar: true,
       },
     ],
   },
   {
     machine: serverConnectionMachine,
     settings: [
-      { ...connectionSetting("that asks for a session", 30, { returns: false, enforced: false }), similar: true },
+      connectionSetting("that asks for a session", 30, { returns: false, enforced: false }),
       connectionSetting("that comes back to its session", 30, { returns: true, enforced: false }),
       connectionSetting("that has to log in first", 30, { returns: false, enforced: true }),
     ],
@@ -324,14 +310,8 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: peerMachine,
     settings: [
       peerSetting("a voter of three", 450, { ...three, self: 2, kind: "participant" }),
-      {
-        ...peerSetting("a voter with an empty disk", 300, { ...three, self: 2, kind: "participant", disk: EMPTY }),
-        similar: true,
-      },
-      {
-        ...peerSetting("a voter of five", 400, { ...three, self: 2, kind: "participant", voters: [1, 2, 3, 5, 6] }),
-        similar: true,
-      },
+      peerSetting("a voter with an empty disk", 300, { ...three, self: 2, kind: "participant", disk: EMPTY }),
+      peerSetting("a voter of five", 400, { ...three, self: 2, kind: "participant", voters: [1, 2, 3, 5, 6] }),
       peerSetting("a voter with a damaged log", 100, { ...three, self: 2, kind: "participant", disk: DAMAGED }),
       peerSetting("an observer", 200, { ...three, self: 4, kind: "observer" }),
       peerSetting("the only voter", 40, { ...three, self: 1, kind: "participant", voters: [1], observers: [4] }),

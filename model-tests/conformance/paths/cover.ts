@@ -16,12 +16,7 @@ import { UNREACHABLE } from "./unreachable.ts";
 const MOST_BEYOND = 2;
 
 /** How often a pair is tried again in other situations. */
-export interface Repetitions {
-  readonly afterTaken: number;
-  readonly beforeTaken: number;
-}
-
-const THOROUGH: Repetitions = { afterTaken: 2, beforeTaken: 10 };
+const REPETITIONS = { afterTaken: 2, beforeTaken: 10 };
 
 export interface Covered {
   /** Number of replayed paths; each is a separate test. */
@@ -40,7 +35,6 @@ export interface CoverOptions {
   readonly machine?: AnyStateMachine;
   /** Whether to stop at the first difference. */
   readonly first?: boolean;
-  readonly repetitions?: Repetitions;
   /** Whether to try single transitions instead of pairs, which takes a fifth of the time. */
   readonly single?: boolean;
 }
@@ -48,12 +42,12 @@ export interface CoverOptions {
 export function cover(
   chart: ChartUnderTest,
   settings: readonly Setting[] = chart.settings,
-  { machine = chart.machine, first = false, repetitions = THOROUGH, single = false }: CoverOptions = {},
+  { machine = chart.machine, first = false, single = false }: CoverOptions = {},
 ): Covered {
   const coverage = new ChartCoverage(machine);
   const covered: Covered = { paths: 0, steps: 0, mismatches: [], missed: new Map(), pairs: new Set(), coverage };
   for (const setting of settings) {
-    new Coverer(machine, setting, covered, first, repetitions, single).run();
+    new Coverer(machine, setting, covered, first, single).run();
     if (first && covered.mismatches.length > 0) break;
   }
   for (const pair of covered.pairs) covered.missed.delete(pair);
@@ -75,7 +69,6 @@ class Coverer {
   readonly #setting: Setting;
   readonly #covered: Covered;
   readonly #stopAtFirst: boolean;
-  readonly #repetitions: Repetitions;
   readonly #single: boolean;
   readonly #steps: PairGraph;
   readonly #impossible: Readonly<Record<string, string>>;
@@ -84,19 +77,11 @@ class Coverer {
   /** Number of attempts for each pair, in total and per situation. */
   readonly #tried = new Map<string, number>();
 
-  constructor(
-    machine: AnyStateMachine,
-    setting: Setting,
-    covered: Covered,
-    stopAtFirst: boolean,
-    repetitions: Repetitions,
-    single: boolean,
-  ) {
+  constructor(machine: AnyStateMachine, setting: Setting, covered: Covered, stopAtFirst: boolean, single: boolean) {
     this.#machine = machine;
     this.#setting = setting;
     this.#covered = covered;
     this.#stopAtFirst = stopAtFirst;
-    this.#repetitions = repetitions;
     this.#single = single;
     this.#steps = new PairGraph(machine, setting.input, covered.coverage);
     this.#impossible = UNREACHABLE[machine.id] ?? {};
@@ -124,7 +109,7 @@ class Coverer {
 
   /** The next event at a position that would take a pair not yet tried in this situation. */
   #nextOpen(place: Place): EventObject | undefined {
-    const { afterTaken, beforeTaken } = this.#repetitions;
+    const { afterTaken, beforeTaken } = REPETITIONS;
     for (let event = place.open.shift(); event !== undefined; event = place.open.shift()) {
       const label = this.#steps.after(place.snapshot, event).label;
       if (this.#isImpossible(label)) continue;

@@ -9,7 +9,7 @@ import { ElectionReplay } from "./election-replay.ts";
 import { replayFile, replayLines, shows } from "./replay-file.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const WALKS = Number(process.env["REPLAY_WALKS"] ?? 10);
+const WALKS = Number(process.env["REPLAY_WALKS"] ?? 20);
 const STEPS = 60;
 
 vi.setConfig({ testTimeout: 120_000 });

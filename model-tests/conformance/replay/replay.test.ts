@@ -14,7 +14,7 @@ import { replayFile, replayLines } from "./replay-file.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const WALKS = Number(process.env["REPLAY_WALKS"] ?? 4);
+const WALKS = Number(process.env["REPLAY_WALKS"] ?? 6);
 const STEPS = 80;
 
 vi.setConfig({ testTimeout: 120_000 });

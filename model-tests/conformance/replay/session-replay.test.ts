@@ -13,7 +13,7 @@ import { SessionReplay } from "./session-replay.ts";
 import type { ReplayResult } from "./zab-replay.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const WALKS = Number(process.env["REPLAY_WALKS"] ?? 2);
+const WALKS = Number(process.env["REPLAY_WALKS"] ?? 20);
 const STEPS = 60;
 
 vi.setConfig({ testTimeout: 120_000 });

@@ -30,10 +30,12 @@ export const CALM: ElectionBounds = {
   spareRounds: 1,
   patient: false,
 };
-const CRASH: ElectionBounds = { ...CALM, crashes: 1, patient: true };
-const BREAK: ElectionBounds = { ...CALM, breaks: 1, patient: true };
+/** The other five orders of three histories differ only by the servers' names. `APART` has them all. */
+const ONE_ORDER: ElectionBounds = { ...CALM, histories: MIXED };
+const CRASH: ElectionBounds = { ...ONE_ORDER, crashes: 1, patient: true };
+const BREAK: ElectionBounds = { ...ONE_ORDER, breaks: 1, patient: true };
 const APART: ElectionBounds = { ...CALM, start: "apart", patient: true };
-const NEW_EPOCH: ElectionBounds = { ...CRASH, histories: MIXED, epochs: 1 };
+const NEW_EPOCH: ElectionBounds = { ...CRASH, epochs: 1 };
 const OBSERVER: ElectionBounds = { ...CRASH, voters: 2, observers: 1, histories: [ANY, ANY, [[1, 1]]] };
 /** Only three of five servers are up, so all three must agree. */
 const THREE_OF_FIVE: ElectionBounds = {
@@ -43,7 +45,7 @@ const THREE_OF_FIVE: ElectionBounds = {
   histories: [...MIXED, [[0, 0]], [[0, 0]]],
   patient: true,
 };
-const CRASH_ANY_TIME: ElectionBounds = { ...CALM, histories: MIXED, crashes: 1 };
+const CRASH_ANY_TIME: ElectionBounds = { ...ONE_ORDER, crashes: 1 };
 const FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
@@ -61,8 +63,7 @@ function check(name: string, bounds: ElectionBounds, goals: readonly ElectionGoa
 }
 
 export const ELECTION_CHECKS: readonly Check[] = [
-  check("slice", { ...CRASH, histories: MIXED }, [quorum, withoutOne, again, late]),
-  check("any timing", CALM, [quorum, again, late]),
+  check("any timing", ONE_ORDER, [quorum, again, late]),
   check("crash", CRASH, [quorum, withoutOne, again, late]),
   check("break", BREAK, [quorum, again, late]),
   check("apart", APART, [quorum, withoutOne, again, late]),

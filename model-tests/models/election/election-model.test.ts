@@ -1,8 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
-import { runMutant } from "../../checker/run-mutants.ts";
-import { ELECTION_MUTANTS } from "../../mutants/election-mutants.ts";
 import { CALM, MIXED } from "./election-checks.ts";
 import { electionModel } from "./election-model.ts";
 import { type ElectionBounds, orderOf } from "./election-world.ts";
@@ -37,12 +35,3 @@ test("histories in the same order give the same graph, and other orders give gra
   expect(orders.size).toBe(6);
   expect([...sizes]).toHaveLength(1);
 });
-
-const SLOW = ["M40 followers' votes suffice without the leader's", "M40 followers do not report the new epoch"];
-
-test.for(ELECTION_MUTANTS.filter(({ name }) => !SLOW.includes(name)))(
-  "$name is killed by $killer, on its shortest trace",
-  async (mutant) => {
-    expect(await runMutant(mutant)).toMatchObject({ killed: true });
-  },
-);

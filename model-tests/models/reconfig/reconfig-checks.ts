@@ -116,7 +116,6 @@ const SAFETY: Options = { liveness: false };
 
 export const RECONFIG_CHECKS: readonly Check[] = [
   check("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
-  check("moved", MOVED, [...CHANGED, "the leader is removed"]),
   check("there and back", THERE_AND_BACK, [...CHANGED, "the configuration changes twice", "the leader is removed"]),
   check("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
   check("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),

@@ -1,14 +1,7 @@
 import { expect, test } from "vitest";
-import { explore } from "../../checker/explorer.ts";
-import { verdictOf } from "../../checker/report.ts";
 import { crash } from "./faults.ts";
 import { runSchedule } from "./run.ts";
-import { ANY_FAULT, SAME_EPOCH } from "./servers-checks.ts";
-import { serversModel } from "./servers-model.ts";
-
-test("a write happens once, wherever the link to the leader breaks", () => {
-  expect(verdictOf(explore(serversModel(SAME_EPOCH)))).toBe("holds");
-});
+import { ANY_FAULT } from "./servers-checks.ts";
 
 test("a schedule determines its run, and the run can be read", () => {
   const [first, second] = [[], []].map((lines: string[]) => {

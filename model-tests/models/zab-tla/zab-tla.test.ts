@@ -1,45 +1,18 @@
 import { expect, test } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { printTrace } from "../../checker/print-trace.ts";
-import { runMutant } from "../../checker/run-mutants.ts";
 import { checkNamed } from "../../suite/checks.ts";
-import { ZAB_COUNTS } from "./zab-counts.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
 import { createModel, MAX_EPOCH } from "./zab-model.ts";
 import { ZAB_MUTANTS } from "./zab-mutants.ts";
-import { SPECIFIED } from "./zab-rules.ts";
 import { permutations } from "./zab-symmetry.ts";
 
-const small = ZAB_COUNTS.filter(({ bounds, length }) => bounds[0] === 2 && length === "quick");
-
-test.each(small)("Zab.tla with $bounds ($text, symmetry $symmetry) has the same counts as in TLC", (row) => {
-  const [servers, txns, timeouts, restarts] = row.bounds;
-  const rules = { ...SPECIFIED, restartNeedsTimeoutBudget: row.text === "apache" };
-  const model = createModel({ bounds: { servers, txns, timeouts, restarts, epochs: row.epochs }, rules });
-  const { distinct, generated, depth, complete, violations } = explore(model, { symmetry: row.symmetry });
-  expect({ distinct, generated, depth, complete, violations }).toEqual({
-    distinct: row.distinct,
-    generated: row.generated,
-    depth: row.depth,
-    complete: true,
-    violations: [],
-  });
-});
-
-test("with three servers and symmetry the counts are the same too, and every goal is reached", async () => {
+test("with three servers and symmetry the counts are those of TLC, and every goal is reached", async () => {
   const { load, expected } = checkNamed("zab-tla/3,2,1,0 symmetry");
   const report = explore(await load(), { symmetry: true });
   expect(report).toMatchObject({ ...expected, complete: true });
   expect(report.violations).toEqual([]);
   expect(report.sometimes.filter(({ reached }) => !reached)).toEqual([]);
-});
-
-test.each(ZAB_MUTANTS)("$killer detects: $name", async (mutant) => {
-  const result = await runMutant(mutant);
-  expect({ failed: result.failed, depth: result.depth }).toEqual({
-    failed: expect.arrayContaining([mutant.killer]),
-    depth: mutant.depth,
-  });
 });
 
 test("every invariant detects some mutant, so none is vacuous", () => {

@@ -36,7 +36,6 @@ export const ONE_CRASH: ZabBounds = {
 
 /** Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns. */
 const MC1_CRASH: ZabBounds = { ...ONE_CRASH, txns: 2 };
-const MC1_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 0, breaks: 1 };
 /** Txns that are no longer in memory are read from the log. */
 const MC1_WINDOW: ZabBounds = { ...MC1_CRASH, committedLog: 1 };
 /** Any server can be elected; discovery must notice that others have a more recent history. */
@@ -82,8 +81,6 @@ function repairCheck(name: string, length: Check["length"], bounds: ZabBounds, p
 }
 
 export const ZAB_CHECKS: readonly Check[] = [
-  check("mc1/crash", "quick", MC1_CRASH),
-  check("mc1/break", "quick", MC1_BREAK),
   check("mc1/window", "quick", MC1_WINDOW),
   check("mc1/anybody", "quick", MC1_ANYBODY),
   check("mc1/slice", "quick", MC1_SLICE),

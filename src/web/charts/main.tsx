@@ -1,4 +1,4 @@
-/** docs/charts/index.html: all charts in the viewer. Its address says what is shown and selected. */
+/** build/charts/index.html: all charts in the viewer. Its address says what is shown and selected. */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Atlas, atlasOfPage, type View, viewShowing } from "../viewer/atlas.ts";

@@ -8,14 +8,14 @@ import type { Atlas } from "../viewer/atlas.ts";
 import { PICTURE_STYLE } from "../viewer/picture.tsx";
 import { type DocumentParts, htmlDocument } from "./document.tsx";
 
-export const ATLAS_FILE = "atlas.json";
+export const ATLAS_FILE = inCheckout("build/atlas.json");
 
-/** The atlas as `npm run diagrams` stores it. */
+/** The atlas as the build stores it. */
 export type StoredAtlas = Omit<Atlas, "files">;
 
-/** The part of docs/charts/atlas.json about these charts. */
+/** The part of the atlas about these charts. */
 export function storedAtlas(ids: readonly string[]): StoredAtlas {
-  const { charts, views } = JSON.parse(readFileSync(inCheckout(`docs/charts/${ATLAS_FILE}`), "utf8")) as StoredAtlas;
+  const { charts, views } = JSON.parse(readFileSync(ATLAS_FILE, "utf8")) as StoredAtlas;
   return {
     charts: charts.filter(({ id }) => ids.includes(id)),
     views: views.filter(({ chart }) => ids.includes(chart)),
@@ -28,13 +28,8 @@ export function stylesOf(...files: readonly string[]): string {
   return files.map((file) => readFileSync(inCheckout(`src/web/${file}`), "utf8")).join("");
 }
 
-interface ViewerParts extends DocumentParts {
-  /** Whether the atlas is plain text, for a page that is committed. Otherwise it is compressed to a fifth. */
-  readonly isPlain?: true;
-}
-
 /** A self-contained HTML file with the atlas and the sources that it refers to. */
-export function viewerDocument(parts: ViewerParts, atlas: StoredAtlas, body?: ComponentChildren): string {
+export function viewerDocument(parts: DocumentParts, atlas: StoredAtlas, body?: ComponentChildren): string {
   const places = atlas.charts.flatMap(({ states, transitions, guards }) => [
     ...[...states, ...transitions].map(({ place }) => place),
     ...Object.values(guards),
@@ -42,8 +37,8 @@ export function viewerDocument(parts: ViewerParts, atlas: StoredAtlas, body?: Co
   const names = [...new Set(places.map(([file]) => file))];
   const files = Object.fromEntries(names.map((file) => [file, readFileSync(inCheckout(file), "utf8")]));
   const style = parts.style + PICTURE_STYLE + stylesOf("viewer/style.css");
-  const text = inRows({ ...atlas, files });
-  const json = parts.isPlain ? text : JSON.stringify(gzipSync(text).toString("base64"));
+  const text = JSON.stringify({ ...atlas, files });
+  const json = JSON.stringify(gzipSync(text).toString("base64"));
   return htmlDocument({ ...parts, style }, [body, <Data id="atlas" json={json} />]);
 }
 
@@ -51,13 +46,5 @@ export function viewerDocument(parts: ViewerParts, atlas: StoredAtlas, body?: Co
 export function Data({ id, json }: { readonly id: string; readonly json: string }) {
   return (
     <script type="application/json" id={id} dangerouslySetInnerHTML={{ __html: json.replaceAll("<", "\\u003c") }} />
-  );
-}
-
-/** JSON with a line for each state, transition, layout and file. It is committed, and its changes should be readable. */
-export function inRows(atlas: Atlas | StoredAtlas): string {
-  return JSON.stringify(atlas).replace(
-    /(?<=[[,{])(?=\{"(?:id|name|key|width)":|\{"path":"[\w.]*","kind"|"spec\/[^"]+":)/g,
-    "\n",
   );
 }

@@ -163,7 +163,6 @@ export function viewShowing({ views }: Atlas, preferred: View, path: string): Vi
 /** The atlas in the page that runs this script (src/web/report/viewer-document.tsx). */
 export async function atlasOfPage(): Promise<Atlas> {
   const text = document.getElementById("atlas")?.textContent ?? "";
-  if (text.trimStart().startsWith("{")) return JSON.parse(text) as Atlas;
   const compressed = new Blob([Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0))]);
   return new Response(compressed.stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
