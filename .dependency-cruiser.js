@@ -42,7 +42,7 @@ const TOOLING = [
  */
 const LAYERS = {
   ...Object.fromEntries(SERVER.map((name) => [name, { imports: before(name), packages: SERVER_PACKAGES[name] }])),
-  "src/common/incidents": { imports: ["src/common"], packages: [] },
+  "src/common/incidents": { imports: ["spec", "src/common"], packages: [] },
   "src/host": { imports: SERVER },
   "src/client": { imports: [...COMMON, "src/client/system"], packages: ["xstate", "diagnostics_channel"] },
   // The client's sockets, clocks and logins, so that it does not depend on the host.

@@ -139,7 +139,7 @@ export function preparationOf(work: Work): RequestRing[] {
 }
 
 /** Creates `ROOT` and its children. */
-export function preparingRing({ valueBytes, nodes }: Mix): RequestRing {
+function preparingRing({ valueBytes, nodes }: Mix): RequestRing {
   const data = dataOf(valueBytes);
   return ring(nodes + 1, (xid) => op.create(xid === 0 ? ROOT : nodePath(xid - 1), { data }));
 }

@@ -188,9 +188,12 @@ test("a successor that does not begin the election is refused in time, and the e
   const leader = world.leader()!;
   const successor = world.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
-  expect(await world.until(() => leader.server?.transfer.chart.state.includes("awaitingVote") === true, 100)).toBe(
-    true,
-  );
+  expect(
+    await world.until(
+      () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
+      100,
+    ),
+  ).toBe(true);
   successor.pause();
   await world.run(520);
   expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
@@ -238,7 +241,9 @@ test("a new election connection does not tell the successor that the old leader 
   successor.start();
   await world.run(3000);
   order(leader, successor.id);
-  expect(await world.until(() => leader.server!.transfer.chart.state.includes("awaitingVote"), 100)).toBe(true);
+  expect(
+    await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"), 100),
+  ).toBe(true);
   successor.pause();
   opened.clear();
   writes = 0;

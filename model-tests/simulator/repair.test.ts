@@ -141,7 +141,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
 });
 
 test("a power failure at any moment of a repair gives the server no vote before it has the history", async () => {
-  const phases = new Set<string>();
+  const unreached = new Set(["repairing", "following.synchronization", "following.broadcast"] as const);
   for (let ms = 0; ms < 60; ms += 0.5) {
     const { world, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
     const [victim, lagging] = followers as [SimServer, SimServer];
@@ -149,7 +149,7 @@ test("a power failure at any moment of a repair gives the server no vote before 
     flip("log.")(victim);
     victim.start();
     await world.run(ms);
-    phases.add(victim.server!.member.peer.state.split(".", 2).join("."));
+    for (const phase of unreached) if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
     const last = leader.server!.database.lastProcessedZxid;
     victim.crash(true);
     for (const other of [leader, lagging]) other.pause();
@@ -161,9 +161,7 @@ test("a power failure at any moment of a repair gives the server no vote before 
     for (const other of [leader, lagging]) other.resume();
     await allServe(world, 5000);
   }
-  expect([...phases]).toEqual(
-    expect.arrayContaining(["repairing", "following.synchronization", "following.broadcast"]),
-  );
+  expect([...unreached]).toEqual([]);
 });
 
 test.for(["acceptedEpoch", "acceptedEpoch.copy"])("a damaged %s is restored from its twin", async (file) => {

@@ -22,7 +22,6 @@ export const CoverageData = S.Struct({
 export type CoverageData = typeof CoverageData.Type;
 
 export const NO_COVERAGE: Coverage = { taken: () => undefined };
-export const NO_COVERAGE_DATA: CoverageData = { charts: {}, unfired: {} };
 
 /** If there is data for the chart, a transition without an entry was never taken. */
 export function coverageOf({ charts }: CoverageData, chartId: string): Coverage {

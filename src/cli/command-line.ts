@@ -89,18 +89,6 @@ export async function runTool<Args extends unknown[], Options extends OptionValu
   process.exitCode = await runnable(command, main)(process.argv.slice(2));
 }
 
-/** For a script that works at the top level: returns its arguments, or exits after help or wrong usage. */
-export async function argumentsOf<Args extends unknown[], Options extends OptionValues>(
-  command: Command<Args, Options>,
-): Promise<[...Args, Options]> {
-  let parsed: [...Args, Options] | undefined;
-  await runTool(command, (...given) => {
-    parsed = given;
-    return 0;
-  });
-  return parsed ?? process.exit();
-}
-
 /** Calls `then` instead of failing when the reader of the output has exited. */
 export function onClosedOutput(then: () => void): void {
   for (const stream of [process.stdout, process.stderr]) {

@@ -17,8 +17,8 @@ const pairs = new Set<string>();
 let paths = 0;
 
 /** The next event that the disk's content must cause; null at the end. */
-function next(story: DiskStory, chart: Reference): string | null {
-  if (chart.done || chart.state.startsWith("failed")) return null;
+function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): string | null {
+  if (chart.done || chart.matches("failed")) return null;
   const { snapshots, skipped } = chart.context as unknown as RecoveryContext;
   const isNewest = snapshots[0] === "snapshot.3";
   switch (chart.state) {
