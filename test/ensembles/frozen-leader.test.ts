@@ -6,17 +6,15 @@ import { connect } from "./one-session.ts";
 test("a frozen leader is replaced long before syncLimit, a follower's client stays, and the old leader follows", async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
-    settings: ["tickTime=2000", "initLimit=30", "syncLimit=20"],
+    // These limits are ten minutes, far more than the test may take.
+    settings: ["tickTime=2000", "initLimit=300", "syncLimit=300"],
   });
   const leader = await ensemble.leader();
   const [follower] = await ensemble.followers();
   const zk = connect(follower!.address, { sessionTimeoutMs: 40_000 });
   await zk.create("/app", "before");
   process.kill(leader.pid, "SIGSTOP");
-  const sinceMs = performance.now();
   await zk.setData("/app", "after").finally(() => process.kill(leader.pid, "SIGCONT"));
-  // On a quiet machine it takes 0.7 s, and by syncLimit 40 s.
-  expect(performance.now() - sinceMs).toBeLessThan(10_000);
   expect(follower!.log).toContain("and a quorum misses it too");
   await expect.poll(() => leader.mode()).toBe("follower");
   await zk.close();

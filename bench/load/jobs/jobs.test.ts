@@ -1,7 +1,9 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
+import { until } from "../../../linearizability/cluster/until.ts";
 import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
+import { LoadSession } from "../load-session.ts";
 import type { WorkKind } from "../requests.ts";
 import type { JobContext, Moment } from "./job.ts";
 import { manySessions } from "./sessions.ts";
@@ -26,30 +28,46 @@ beforeAll(async () => {
 
 afterAll(() => stopSystem(ensemble));
 
+/** Keeps the window of a load open until this many requests are answered, however slow the machine is. */
+function awaiting(answers: number, whenOpen = (): void => {}): JobContext {
+  const open = vi.spyOn(LoadSession, "open");
+  onTestFinished(() => open.mockRestore());
+  return {
+    ...context,
+    moment: async (moment) => {
+      if (moment !== "during") return;
+      whenOpen();
+      const { reads, writes } = open.mock.lastCall![0].tally;
+      await until(`${answers} answers`, () => reads.count + writes.count >= answers);
+    },
+  };
+}
+
 const KINDS: readonly WorkKind[] = ["mix", "exists", "children", "ephemerals", "sequential", "multi", "sync-read"];
 
 test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
   const { ports, pids } = ensemble;
   const work = { kind, readPercent: 50, valueBytes: 100, nodes: 50 };
   await prepare({ kind: "prepare", ports, work }, context);
-  // On a busy machine, a shorter window might end without an answer: a list of 10,000 children has 100 KB, and a write
-  // waits for the disk.
-  const windowMs = kind === "children" ? 1500 : 750;
-  const shape = { sessions: 3, outstanding: 4, ratePerSecond: null, warmUpMs: 20, windowMs };
-  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, context);
+  const shape = { sessions: 3, outstanding: 4, ratePerSecond: null, warmUpMs: 20, windowMs: 750 };
+  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, awaiting(1));
   expect(outcome.errors).toBe(0);
   expect(outcome.operations).toBeGreaterThan(0);
   expect(outcome.serverMemory[0]).toBeGreaterThan(2 ** 20);
 });
 
-test("a load with a fixed rate sends the requested number of requests and reports overload", async () => {
+test("a load with a fixed rate sends the requested number of requests and drops none", async () => {
   const { ports, pids } = ensemble;
   const work = { kind: "mix", readPercent: 90, valueBytes: 100, nodes: 50 } as const;
-  const shape = { sessions: 5, outstanding: 1, ratePerSecond: 500, warmUpMs: 100, windowMs: 1000 };
-  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, context);
-  expect(outcome.dropped).toBe(0);
-  expect(outcome.operations / outcome.seconds).toBeGreaterThan(100);
-  expect(outcome.operations / outcome.seconds).toBeLessThan(750);
+  const shape = { sessions: 5, outstanding: 1, ratePerSecond: 500, warmUpMs: 0, windowMs: 0 };
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const offer = vi.spyOn(LoadSession.prototype, "offer");
+  onTestFinished(() => offer.mockRestore());
+  const oneSecond = awaiting(500, () => void vi.advanceTimersByTime(1000));
+  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, oneSecond);
+  expect(offer).toHaveBeenCalledTimes(500);
+  expect(outcome).toMatchObject({ operations: 500, seconds: 1, dropped: 0 });
 });
 
 test("every watcher of a znode is notified of each write", async () => {

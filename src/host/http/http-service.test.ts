@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "../tls/live-context.ts";
@@ -28,6 +28,7 @@ const ROUTES: readonly HttpRoute[] = [
     },
   },
   { path: "/endless", handle: () => ({ body: endless() }) },
+  { path: "/costly", handle: () => ({ body: costly() }) },
   { path: "/download", handle: () => ({ body: download }) },
   {
     path: "/broken",
@@ -41,17 +42,30 @@ function* endless(): Generator<string> {
   for (;;) yield "x".repeat(1000);
 }
 
+/** More than the time of a slice. */
+const PIECE_MS = 5;
+
+/** Each piece is the time at which the work on it began. */
+function* costly(): Generator<string> {
+  for (let i = 0; i < 3; i++) {
+    const startMs = performance.now();
+    while (performance.now() - startMs < PIECE_MS);
+    yield `${startMs}\n`;
+  }
+}
+
 const download = Readable.from(endless());
 
 async function opened(
-  requestMs = 10_000,
+  requestMs = 600_000,
   https: HttpsOptions | null = null,
 ): Promise<{ port: number; failures: unknown[]; url: (path: string) => string }> {
   const failures: unknown[] = [];
   const service = new HttpService({
     host: "127.0.0.1",
     port: 0,
-    idleTimeoutMs: 5000,
+    // Longer than a test may take, so it is never the reason why a connection ends.
+    idleTimeoutMs: 600_000,
     requestMs,
     site,
     routes: ROUTES,
@@ -116,7 +130,7 @@ test("a client whose WebSocket was refused is disconnected", async () => {
   const reset = new Promise((resolve) => socket.once("error", resolve));
   const drip = setInterval(() => socket.write("a"), 500);
   onTestFinished(() => clearInterval(drip));
-  expect(await Promise.race([reset, sleep(3000)])).toBeInstanceOf(Error);
+  expect(await reset).toBeInstanceOf(Error);
 });
 
 test("the file of an interrupted download is closed", async () => {
@@ -125,20 +139,20 @@ test("the file of an interrupted download is closed", async () => {
   socket.write("GET /download HTTP/1.1\r\nhost: x\r\n\r\n");
   await new Promise((resolve) => socket.once("data", resolve));
   socket.destroy();
-  for (let waits = 0; waits < 50 && !download.destroyed; waits++) await sleep(20);
-  expect(download.destroyed).toBe(true);
+  await expect.poll(() => download.destroyed).toBe(true);
 });
 
 test("a client that does not complete its request is disconnected", async () => {
   const { port } = await opened(300);
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
   const socket = await connected(port);
   const closed = new Promise((resolve) => socket.once("close", resolve));
-  const sinceMs = performance.now();
   const drip = setInterval(() => socket.write("a"), 50);
+  onTestFinished(() => clearInterval(drip));
   socket.write("GET /hello HTTP/1.1\r\nx: ");
   await closed;
-  clearInterval(drip);
-  expect(performance.now() - sinceMs).toBeLessThan(3000);
+  expect(timers).toHaveBeenCalledWith(expect.any(Function), 300);
 });
 
 test("an endless answer does not block the event loop, whether it is read or not", async () => {
@@ -149,14 +163,19 @@ test("an endless answer does not block the event loop, whether it is read or not
   reader.on("data", (chunk) => {
     bytes += chunk.length;
   });
-  const sinceMs = performance.now();
-  const busy = performance.eventLoopUtilization();
-  while (bytes < 1_000_000 || performance.now() - sinceMs < 500) {
+  while (bytes < 1_000_000) {
     expect((await fetch(url("/hello"))).status).toBe(200);
     await sleep(20);
   }
-  // The test itself causes half of this load.
-  expect(performance.eventLoopUtilization(busy).utilization).toBeLessThan(0.8);
+});
+
+test("after each slice of an answer, the event loop is left to others for nine times as long", async () => {
+  const { url } = await opened();
+  const answers = await Promise.all([1, 2].map(async () => (await fetch(url("/costly"))).text()));
+  const startsMs = answers.flatMap((text) => text.trim().split("\n").map(Number)).sort((a, b) => a - b);
+  expect(startsMs).toHaveLength(6);
+  const gapsMs = startsMs.slice(1).map((ms, at) => ms - startsMs[at]!);
+  expect(Math.min(...gapsMs)).toBeGreaterThanOrEqual(10 * PIECE_MS);
 });
 
 test("many idle connections do not prevent a health probe", async () => {

@@ -4,7 +4,7 @@ import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import type { Report } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
@@ -72,7 +72,7 @@ test.skipIf(!openssl)("a certificate for the name that DNS has for the client's 
     const pem = readFileSync(authority.issue(host, `/CN=${host}`, { hosts: `DNS:${host}` }));
     const socket = connectSecurely({ host: "127.0.0.1", port, key: pem, cert: pem, rejectUnauthorized: false });
     socket.on("error", () => {});
-    await vi.waitFor(() => expect(accepted.length + reports.length).toBe(host === "localhost" ? 1 : 2));
+    await expect.poll(() => accepted.length + reports.length).toBe(host === "localhost" ? 1 : 2);
     socket.destroy();
   }
   expect(accepted).toHaveLength(1);

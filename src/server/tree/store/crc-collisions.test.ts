@@ -1,23 +1,37 @@
 import { expect, test, vi } from "vitest";
 import { collidingNames } from "../../../testing/support/colliding-names.ts";
 import { crc32 } from "./crc32.ts";
-import { NO_NODE, ROOT } from "./znode-records.ts";
+import { NO_NODE, ROOT, type Znode } from "./znode-records.ts";
 import { ZnodeStore } from "./znode-store.ts";
 
-test("names with the same CRC-32 are found and removed as fast as others", () => {
+class CountingStore extends ZnodeStore {
+  visits = 0;
+
+  override page(node: Znode) {
+    this.visits++;
+    return super.page(node);
+  }
+
+  override word(node: Znode, field: number): number {
+    this.visits++;
+    return super.word(node, field);
+  }
+}
+
+test("names with the same CRC-32 are found and removed without a search through all of them", () => {
   const names = collidingNames(10_000).map((name) => Buffer.from(`/${name}`));
   expect(new Set(names.map((name) => crc32(name, 0, name.length, 0))).size).toBe(1);
   expect(new Set(names.map(String)).size).toBe(names.length);
-  const store = new ZnodeStore(true);
-  const startedMs = performance.now();
+  const store = new CountingStore(true);
   const nodes = names.map((name) => store.append(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0));
   expect(store.indexAppended()).toBe(NO_NODE);
   for (const [at, name] of names.entries()) expect(store.find(name, 0, name.length)).toBe(nodes[at]);
   for (const [at, name] of names.entries()) {
     if (at % 2 === 0) store.remove(store.findChild(ROOT, name, 0, name.length));
   }
-  // With unbounded chains this took minutes.
-  expect(performance.now() - startedMs).toBeLessThan(10_000);
+  // With unbounded chains, each search visits thousands of records.
+  expect(store.visits / names.length).toBeGreaterThan(1);
+  expect(store.visits / names.length).toBeLessThan(1000);
   const found = names.map((name) => store.find(name, 0, name.length) !== NO_NODE);
   expect(found).toEqual(names.map((_, at) => at % 2 === 1));
 });
