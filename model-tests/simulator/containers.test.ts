@@ -8,7 +8,7 @@ test("empty containers and expired TTL nodes are deleted on every server, and no
     config: "extendedTypesEnabled=true\nznode.container.checkIntervalMs=5000",
   });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const zk = world.client({ timeoutMs: 20_000 });
   const nothing = Buffer.alloc(0);
   for (const path of ["/used", "/full", "/fresh"]) await world.get(zk.create(path, nothing, { container: true }));
@@ -33,7 +33,7 @@ test("the check is as frequent as it is set, whatever the tick, and removes unus
     config: `${config.join("")}extendedTypesEnabled=true`,
   });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const zk = world.client({ timeoutMs: 20_000 });
   await world.get(zk.create("/unused", "", { container: true }));
   await world.get(zk.create("/short", "", { ttlMs: 10 }));

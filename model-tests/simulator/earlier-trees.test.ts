@@ -14,7 +14,7 @@ test.each([
 ])("a snapshot that shows a later %s is passed over (digests: %s)", async (accident, digests) => {
   const world = new World({ seed: 1, servers: 3, tickTimeMs: 200, config: `digest.enabled=${digests}`, disk });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const server = world.server(3);
   const { database } = server.server!;
   const zk = world.client({ servers: "s3:2181" });
@@ -40,7 +40,7 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
   const timeouts = { tickTimeMs: 50, syncLimit: 4, initLimit: 40 };
   const world = new World({ seed: 1, servers: 3, ...timeouts, config: "commitLogCount=1", disk });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const { member, storage } = world.server(3).server!;
   const early = world.client({ servers: "s3:2181", timeoutMs: 1000 });
   await world.get(early.create("/a"));
@@ -49,14 +49,14 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     world.network.cut(other, "s3");
   }
   early.create("/never-committed").catch(() => {});
-  await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000);
+  expect(await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000)).toBe(true);
   const uncommitted = storage.durable;
   const zk = world.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", "missed"));
   const missed = await world.get(zk.setData("/a", "missed"));
   Object.defineProperty(world.server(2).server!.replica, "mostLogBytes", { value: 1 });
   world.network.heal();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const logged = await world.get(zk.setData("/a", "logged"));
   await world.get(zk.setData("/a", "last"));
   await world.run(100);

@@ -173,12 +173,14 @@ test("if the server that was elected ends before it leads, the others do not wai
   const { world, leader } = await serving(5);
   const others = [1, 2, 3].map((id) => world.server(id));
   leader.crash(false);
-  await world.until(
-    () =>
-      others.some(({ server }) => server!.member.peer.matches("following")) &&
-      others.some(({ server }) => server!.member.peer.context.leader === 4),
-    1000,
-  );
+  expect(
+    await world.until(
+      () =>
+        others.some(({ server }) => server!.member.peer.matches("following")) &&
+        others.some(({ server }) => server!.member.peer.context.leader === 4),
+      1000,
+    ),
+  ).toBe(true);
   world.server(4).crash(false);
   expect(await world.until(() => world.leader()?.id === 3, 400)).toBe(true);
 });

@@ -347,7 +347,7 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
 test("all writes that have waited for a transfer that fails take effect, in order", async () => {
   const world = new World({ seed: 1, servers: 3 });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const leader = world.leader()!;
   const zk = world.client({ servers: `${leader.name}:2181` });
   await world.get(zk.create("/a"));

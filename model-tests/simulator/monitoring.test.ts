@@ -8,7 +8,7 @@ import { World } from "./world.ts";
 async function started(): Promise<World> {
   const world = new World({ seed: 1, servers: 3 });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   return world;
 }
 

@@ -102,7 +102,7 @@ test("the txns of a standalone server count as committed, also after it has join
   const server = world.server(1);
   world.relist(1, [1]);
   server.start();
-  await world.until(() => modeOf(server) === "standalone", 1000);
+  expect(await world.until(() => modeOf(server) === "standalone", 1000)).toBe(true);
   const zk = world.client({ servers: "s1:2181" });
   await world.get(zk.create("/a"));
   await world.get(zk.close());

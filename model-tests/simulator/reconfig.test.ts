@@ -43,7 +43,7 @@ test("a server joins, the leader leaves, and after a restart all servers have th
   expect(world.leader()?.name).toBe("s3");
   await world.get(zk.reconfig({ leaving: ["3"] }));
   expect(await world.until(() => world.leader() !== undefined && world.leader()?.name !== "s3", 10_000)).toBe(true);
-  await world.until(() => world.serving().length === 4, 10_000);
+  expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
   await world.get(clientOf(world, 2).create("/b", "2"));
 
   for (const server of world.servers) server.crash(true);
@@ -175,7 +175,7 @@ test("if the leader dies before a change is committed, the next leader either co
   for (let seed = 10; seed < 16; seed++) {
     const world = await startWorld(seed, 4);
     world.server(4).start();
-    await world.until(() => world.serving().length === 4, 10_000);
+    expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
     const zk = clientOf(world, 1);
     const asked = zk.reconfig({ joining: [member(4)], leaving: ["2"] }).catch(() => null);
     await world.run(0.3 * (seed - 9));
@@ -307,7 +307,7 @@ test.each([1, 2])("two voters serve again if both crash while server %i becomes 
   for (let ms = 0.5; ms < 10; ms++) {
     const world = new World({ seed: 1, servers: 2, ...IN_STEPS });
     world.start();
-    await world.until(() => world.serving().length === 2, 10_000);
+    expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
     const zk = clientOf(world, 2);
     await world.get(zk.create("/a"));
     zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
@@ -323,7 +323,7 @@ test.each([1, 2])("two voters serve again if both crash while server %i becomes 
 test("an observer that has missed its promotion votes for a leader that needs it", async () => {
   const world = new World({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   world.server(3).crash(true);
   await world.get(clientOf(world, 2).reconfig({ joining: [member(3)] }));
   await world.run(100);
@@ -347,9 +347,9 @@ test("a server that only its own file lists as an observer follows, without a ne
 test("a voter that has missed a reconfig votes for the joiner that the others prefer", async () => {
   const world = new World({ seed: 1, servers: 4, listed: 3, ...IN_STEPS });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   world.server(4).start();
-  await world.until(() => world.serving().length === 4, 10_000);
+  expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
   const zk = clientOf(world, 3);
   await world.get(zk.create("/a"));
   await world.run(100);
@@ -367,13 +367,13 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
   for (let ms = 0; ms < 8; ms += 1.5) {
     const world = new World({ seed: 1, servers: 5, ...IN_STEPS, config: `${IN_STEPS.config}\ncommitLogCount=1` });
     world.start();
-    await world.until(() => world.serving().length === 5, 10_000);
+    expect(await world.until(() => world.serving().length === 5, 10_000)).toBe(true);
     const zk = clientOf(world, 5);
     world.server(1).crash(true);
     for (const path of ["/a", "/b", "/c"]) await world.get(zk.create(path));
     Object.defineProperty(world.server(5).server!.replica, "mostLogBytes", { value: 1 });
     world.server(1).start();
-    await world.until(() => world.server(1).server!.member.peer.matches("following"), 10_000);
+    expect(await world.until(() => world.server(1).server!.member.peer.matches("following"), 10_000)).toBe(true);
     await world.run(ms);
     await world.get(zk.reconfig({ leaving: ["2"] }));
     await world.run(100);

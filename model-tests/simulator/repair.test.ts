@@ -227,7 +227,7 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
   const paths = await write(world, 40, `${leader.name}:2181`);
   for (const server of [leader, other]) server.crash(false);
   for (const server of [leader, other]) server.start();
-  await world.until(() => world.serving().length === 2, 5000);
+  expect(await world.until(() => world.serving().length === 2, 5000)).toBe(true);
   await write(world, 3, `${leader.name}:2181`);
   const { disk } = world.leader()!;
   const [name, bytes] = [...disk.files("log")][0]!;
@@ -350,12 +350,19 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
 
   test("finds nothing in whole files, while snapshots are taken and purged", async () => {
     const { world } = await written({ servers, tickTimeMs: 100, config: "preAllocSize=4\nsnapCount=20" });
+    const purging = world.server(1);
     for (let round = 0; round < 30; round++) {
       await write(world, 15);
       await world.run(150);
-      world.server(1).server?.storage.purge();
+      // An input begins a turn. Outside of one, the host would not perform the effects of the purge.
+      purging.input({ type: "TURN_ENDED" });
+      purging.server!.storage.purge();
     }
-    expect(world.server(1).server?.counters.scrubRounds).toBeGreaterThan(1);
+    await world.run(150);
+    expect(codes(purging).filter((code) => code === "PURGE").length).toBeGreaterThan(10);
+    expect(filesOf(purging).has("snapshot.0")).toBe(false);
+    expect(purging.server?.counters.scrubRounds).toBeGreaterThan(1);
+    expect(purging.server?.counters.scrubFindings).toBe(0);
     expect(world.complaints()).toEqual([]);
   });
 });

@@ -56,7 +56,7 @@ test("a disk error during a start is reported with the file, and the next start 
       return { code: "EIO" };
     };
     server.start();
-    await world.until(() => server.exit !== null || world.serving().length === 1, 10_000);
+    expect(await world.until(() => server.exit !== null || world.serving().length === 1, 10_000)).toBe(true);
     server.disk.fault = null;
     if (server.exit === null) break;
     expect(server.exit.code).toBe(1);

@@ -253,7 +253,7 @@ test.each([false, true])("a slow snapshot keeps no txn that is later truncated (
   const disk = { minDelayMs: 1, maxDelayMs: 1 };
   const world = new World({ seed: 1, servers: 3, tickTimeMs: 50, syncLimit: 4, initLimit: 40, config, disk });
   world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const { database, member } = world.server(3).server!;
   const zk = world.client({ servers: "s3:2181", timeoutMs: 1000 });
   const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
@@ -272,7 +272,7 @@ test.each([false, true])("a slow snapshot keeps no txn that is later truncated (
   isolate();
   const written = paths.reduce((all, path) => all.setData(path, "uncommitted"), zk.transaction());
   written.commit().catch(() => {});
-  await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000);
+  expect(await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000)).toBe(true);
   // It applies its whole log when it has found the new leader, but reaches that leader only after the snapshot.
   world.network.heal();
   expect(await world.until(() => member.peer.matches("following"), 10_000)).toBe(true);
@@ -287,7 +287,7 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   const disk = { minDelayMs: 1, maxDelayMs: 1 };
   const world = new World({ seed: 1, servers: 3, tickTimeMs: 50, syncLimit: 4, config: "snapCount=8", disk });
   world.start();
-  await serving(world, world.servers);
+  expect(await serving(world, world.servers)).toBe(true);
   const { member } = world.server(3).server!;
   const early = world.client({ servers: "s3:2181", timeoutMs: 1000 });
   await world.get(early.create("/a"));
@@ -299,13 +299,13 @@ test("after a truncation, no snapshot begins before the epoch is established", a
     world.network.cut(other, "s3");
   }
   early.create("/truncated").catch(() => {});
-  await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000);
+  expect(await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000)).toBe(true);
   const zk = world.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", ""));
   world.network.heal();
   expect(await world.until(() => member.peer.matches("following.synchronization.awaitingUpToDate"), 10_000)).toBe(true);
   const { database } = world.server(3).server!;
   expect(database.exact).toBe(false);
-  await serving(world, world.servers);
+  expect(await serving(world, world.servers)).toBe(true);
   expect(database.exact).toBe(true);
 });

@@ -31,8 +31,8 @@ test("a follower reconnects at once when its connections to the leader break", a
     expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
     const brokenMs = world.clock.nowMs;
     world.network.reset("s1", "s3");
-    await world.until(() => world.serving().length < 3, 100);
-    await world.until(() => world.serving().length === 3, 10_000);
+    expect(await world.until(() => world.serving().length < 3, 100)).toBe(true);
+    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
     tookMs.push(Math.round(world.clock.nowMs - brokenMs));
   }
   expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);

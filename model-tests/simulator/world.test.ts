@@ -45,7 +45,7 @@ test("a leader whose disk fails stops, and the others continue", async () => {
 test("a client authenticates, and other clients cannot read its nodes", async () => {
   const world = new World({ seed: 2, servers: 1 });
   world.start();
-  await world.until(() => world.serving().length === 1, 10_000);
+  expect(await world.until(() => world.serving().length === 1, 10_000)).toBe(true);
   const zk = world.client();
   await world.get(zk.addAuth("digest", Buffer.from("ben:secret")));
   await world.get(zk.create("/mine", Buffer.from("1"), { acl: [{ perms: 31, scheme: "auth", id: "" }] }));

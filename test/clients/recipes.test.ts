@@ -1,6 +1,6 @@
 /** Recipes on real servers of Zoetrope and Apache, behind a proxy and beside kazoo. */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, kazooPython, referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
@@ -113,11 +113,19 @@ for (const { name, classPath } of SERVERS) {
       await acquirePermit(other, "/a/mine/permits", 1, options);
       await joinGroup(other, "/a/mine/group", "member", null, options);
       await enterBarrier(other, "/a/mine/barrier", 1, options);
-      await enqueue(other, "/a/mine/queue", "item", options).then(() => dequeue(other, "/a/mine/queue"));
+      for (const item of ["taken", "left"]) await enqueue(other, "/a/mine/queue", item, options);
+      await dequeue(other, "/a/mine/queue");
       await new Counter(other, "/a/mine/counters/n", options).add(1);
       await using cache = await TreeCache.of(other, "/a/mine");
-      for (const [path] of [...cache.entries()].slice(1))
-        expect((await other.getAcl(path).catch(() => options)).acl, path).toEqual(options.acl);
+      const paths = () => [...cache.entries()].map(([path]) => path).filter((path) => path !== "/a/mine");
+      for (const parent of ["x/lock", "permits/leases", "group", "barrier", "queue", "counters"])
+        expect(paths()).toContainEqual(expect.stringContaining(`/a/mine/${parent}/`));
+      // The semaphore deletes its inner lock in the background, so the cache may list a node that is gone.
+      const nodes = await vi.waitFor(
+        () => Promise.all(paths().map(async (path) => ({ path, ...(await other.getAcl(path)) }))),
+        20_000,
+      );
+      for (const { path, acl } of nodes) expect(acl, path).toEqual(options.acl);
     });
 
     test.skipIf(kazooPython === null)(

@@ -22,13 +22,13 @@ const modeOf = (port: number): Promise<string | undefined> =>
     () => undefined,
   );
 
-test.each(["zoetrope", "apache"] as const)(
+test.for(["zoetrope", "apache"] as const)(
   "a %s server moves all its ports while it serves",
   {
     timeout: 120_000,
   },
-  async (kind) => {
-    if (kind === "apache" && apacheClassPath === null) return;
+  async (kind, { skip }) => {
+    skip(kind === "apache" && apacheClassPath === null, "Apache ZooKeeper is not installed");
     await using ensemble = await startEnsemble({
       servers: 3,
       kind,

@@ -97,7 +97,10 @@ test.for([
   ["zoetrope", [3]],
 ] as const)("if only some logs are given, no cause and no time is wrong: %s %j", ([ensemble, servers]) => {
   const all = read(...outages(ensemble)).incidents;
-  for (const incident of read(...outages(ensemble, [...servers])).incidents) {
+  const { incidents } = read(...outages(ensemble, [...servers]));
+  // Server 1 never leads, and its log alone shows no incident.
+  expect(incidents.length > 0).toBe(servers.some((id) => id !== 1));
+  for (const incident of incidents) {
     const sentence = sentenceOf(incident);
     if (incident.kind === "leads no longer") {
       expect(incident.faults.every(({ cause }) => cause === "unknown")).toBe(true);

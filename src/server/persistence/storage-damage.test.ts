@@ -88,12 +88,15 @@ test("if a log is truncated at any position, the txns before it are restored", (
 test("a truncated snapshot is skipped", () => {
   const server = small(2);
   const whole = server.disk.files("snap").get("snapshot.2")!;
+  let accepted = 0;
   for (let length = 0; length < whole.length; length++) {
     const again = restartedWith(server, "snap", "snapshot.2", whole.subarray(0, length));
     expect(again.treeState, `${length} bytes`).toBe(server.treeState);
     // A file that ends right after a seal is a valid snapshot without the later sections.
     if (again.told.includes("SNAPSHOT_SKIPPED")) expect(again.replayed).toEqual([1, 2, 3]);
+    else accepted++;
   }
+  expect(accepted).toBeLessThanOrEqual(2);
 });
 
 test("a file of random bytes never leads to other data", () => {

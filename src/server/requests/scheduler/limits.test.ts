@@ -1,9 +1,10 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
 import { type RawClient, request } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "../connection/client-connection.ts";
+import { Outbox } from "../connection/outbox.ts";
 
 const KB = 1024;
 
@@ -155,10 +156,15 @@ test("a frame of exactly jute.maxbuffer bytes is accepted", () => {
 });
 
 test("a thousand idle connections have no output buffers", () => {
+  const [lend, giveBack] = [vi.spyOn(Outbox.prototype, "lend"), vi.spyOn(Outbox.prototype, "giveBack")];
+  onTestFinished(() => void vi.restoreAllMocks());
   const server = new StandaloneServer();
   const clients = Array.from({ length: 1000 }, () => server.connect());
   for (const client of clients) client.one(...op.ping);
   expect([...server.service.connections()].every((connection) => connection.unsent < 1000)).toBe(true);
+  expect(server.service.connectionCount).toBe(1000);
+  expect(lend.mock.calls.length).toBeGreaterThanOrEqual(1000);
+  expect(giveBack.mock.calls.length).toBe(lend.mock.calls.length);
 });
 
 test("a connection without a session is closed after ten seconds; one with a session is not", () => {
