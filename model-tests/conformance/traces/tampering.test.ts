@@ -13,7 +13,7 @@ beforeAll(async () => {
   const world = new World({ seed: 4, servers: 3, tickTimeMs: 200, traced: recorder.traced });
   world.start();
   const zk = world.client();
-  await world.until(() => world.serving().length === 3, 10_000);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   for (let i = 0; i < 20; i++) await world.get(zk.create(`/n${i}`));
   await world.get(zk.close());
   await world.run(1000);

@@ -311,6 +311,8 @@ function explained(error: Error & { code?: string }): string {
     case "ERR_SSL_TLSV1_ALERT_UNKNOWN_CA":
     case "ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN":
     case "ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE":
+    case "ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN":
+    case "ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE":
       return "it does not accept this server's certificate";
     case "ERR_SSL_NO_SHARED_CIPHER":
       return "it has no cipher in common with this server";

@@ -84,6 +84,7 @@ export class ClientRig extends RecordingRig {
   #probeServer = 0;
   #authSent = false;
   #expiryRuns = false;
+  #backoffRuns = false;
   /** Whether a login is in progress, and what the server has granted before. */
   #logsIn = false;
   #readOnlyGranted: boolean;
@@ -221,6 +222,7 @@ export class ClientRig extends RecordingRig {
         core.socketData(this.#socket, Buffer.from("ffffffff", "hex"));
         return null;
       case "BACKOFF_PASSED":
+        this.#backoffRuns = false;
         core.timerFired("client:backoff");
         return null;
       case "EXPIRY_PASSED":
@@ -376,9 +378,10 @@ export class ClientRig extends RecordingRig {
         return Array.from({ length: count }, () => "answer ");
       }
       case "backoff.start":
+        this.#backoffRuns = true;
         return ["backoff on"];
       case "backoff.stop":
-        return ["backoff off"];
+        return this.#backoffRuns ? ["backoff off"] : [];
       case "expiry.start":
         this.#expiryRuns = this.#variant.outlivesSessions === true;
         return this.#expiryRuns ? ["expiry on"] : [];

@@ -174,6 +174,7 @@ export class LearnerHandlerRig extends RecordingRig {
         role.synchronize();
         return null;
       case "SERVING":
+        if (role.primary !== null) role.close();
         role.open(EPOCH);
         return null;
       case "HISTORY_SENT": {

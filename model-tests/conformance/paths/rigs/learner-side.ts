@@ -66,7 +66,7 @@ export class LearnerSide {
         world.data(socket, packet(PacketType.COMMIT, this.#nextCommit()));
         return null;
       case "INFORM":
-        if (this.#waiting.length > this.#committed)
+        if (this.#waiting.length > this.#committed || this.#proposed.length > 0)
           return "a leader does not inform of a txn before the one that it proposed";
         world.data(socket, packet(PacketType.INFORM, this.#next(), createTxn(this.#next()).entry));
         return null;
