@@ -11,7 +11,7 @@ const SERVER_PACKAGES = {
   "src/common/protocol": [],
   "src/server/tree/store": [],
   "src/server/tree": [],
-  "src/server/persistence": ["hysnappy", "pako", "snappyjs"],
+  "src/server/persistence": ["hysnappy", "snappyjs", "zlib"],
   "src/server/sessions": [],
   "src/server/config/ensemble": [],
   "src/server/config": [],
@@ -50,7 +50,7 @@ const LAYERS = {
   // The commands of zkCli, for the terminal and the pages. `reconfig -file` reads a file.
   "src/client/shell": { imports: [...COMMON, "src/client"], packages: ["fs"] },
   "src/client/compat": { imports: ["spec", "src/client"], packages: ["events"] },
-  "src/testing": { imports: [...TESTING, "src/testing/system"], packages: ["crypto", "pure-rand"] },
+  "src/testing": { imports: [...TESTING, "src/testing/system"], packages: ["crypto", "pure-rand", "zlib"] },
   // Real ports and turns of the event loop, for clients of other libraries.
   "src/testing/system": { imports: ["src/testing"] },
   "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },

@@ -26,10 +26,10 @@ import {
   PEER_EVENTS,
   RECONFIG_EVENTS,
   RECOVERY_EVENTS,
-  SCRUB_EVENTS,
   SERVER_CONNECTION_EVENTS,
   SERVING_EVENTS,
   SESSION_EVENTS,
+  STORAGE_EVENTS,
   SUSPICION_EVENTS,
   TRANSFER_EVENTS,
 } from "./event-sources.ts";
@@ -40,7 +40,7 @@ import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
-import { scrubMachine } from "./storage/scrub.machine.ts";
+import { storageMachine } from "./storage/storage.machine.ts";
 import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 
 export interface Chart {
@@ -156,10 +156,10 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Storage",
-    title: "How a running server verifies its files; one per server.",
-    machine: scrubMachine,
-    sources: SCRUB_EVENTS,
-    origin: "TigerBeetle's scrubber; decision 14",
+    title: "The life of storage, and which of its jobs run together; one per server.",
+    machine: storageMachine,
+    sources: STORAGE_EVENTS,
+    origin: "FileTxnSnapLog; TigerBeetle's scrubber; decision 14",
   },
   {
     role: "Client",

@@ -18,7 +18,7 @@ import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
-import type { ScrubEvent } from "./storage/scrub.machine.ts";
+import type { StorageEvent } from "./storage/storage.machine.ts";
 import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
 
 /**
@@ -298,11 +298,22 @@ export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
   DISK_ANSWERED: "disk",
 };
 
-export const SCRUB_EVENTS: Sources<ScrubEvent> = {
+export const STORAGE_EVENTS: Sources<StorageEvent> = {
+  RECOVER: "inside",
+  DISTRUSTED: "inside",
+  TREE_RECEIVED: "inside",
+  SNAPSHOT_DUE: "inside",
+  SNAPSHOT_REQUESTED: "inside",
+  CLOSE: "inside",
+  PURGE_DUE: "clock",
   RESTED: "clock",
+  RECOVERY_ENDED: "disk",
+  SNAPSHOT_ENDED: "disk",
+  PURGE_ENDED: "disk",
   FILES_WHOLE: "disk",
   DAMAGE_FOUND: "disk",
   SNAPSHOT_COVERS: "disk",
-  FILES_SET_ASIDE: "disk",
-  INTERRUPTED: "inside",
+  SCRUB_ENDED: "disk",
+  WRITES_SETTLED: "disk",
+  FAILED: "disk",
 };

@@ -156,6 +156,16 @@ const damagedLogMiddle: Damage = (files, random) => {
   });
 };
 
+/** Any but the newest, whose loss can look like a crash. */
+const lostLog: Damage = (files, random) => {
+  const logs = namesOf(files, "log.").slice(0, -1);
+  if (logs.length === 0) return null;
+  const file = random.pick(logs);
+  files.keep([file]);
+  files.remove(file);
+  return `${file} removed`;
+};
+
 const damagedSnapshot: Damage = (files, random) => {
   const file = namesOf(files, "snapshot.").at(-1);
   if (file === undefined) return null;
@@ -235,7 +245,7 @@ export const BIT_ROT: Nemesis = {
     const { cluster, random } = context;
     const member = random.pick(fragile.get(cluster)!);
     const files = cluster.disks.files(member);
-    const anyTime = [damagedLogMiddle, damagedLogMiddle, damagedSnapshot, unreadableEpoch];
+    const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
     const strike = (damages: readonly Damage[]): void =>
       context.point([member.id], `server ${member.id}: ${random.pick(damages)(files, random) ?? "nothing to damage"}`);
     // The file is read and written as a whole, so the server must not write to it meanwhile.

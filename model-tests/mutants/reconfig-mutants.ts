@@ -3,6 +3,7 @@
  * (src/server/replication/membership) and in the reconfig chart, each of whose rules is deleted once.
  */
 
+import type { KeyOf, StateOf } from "../../spec/chart-states.ts";
 import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
@@ -102,7 +103,7 @@ class Unversioned extends EnsembleMembership {
 }
 
 /** The reconfig chart without an event of a state, or without its `entry` or `after`. */
-function without(path: string, key: string): Partial<ZabParts> {
+function without(path: StateOf<typeof reconfigMachine> | "", key: string): Partial<ZabParts> {
   const remove = (node: ChartNode): void => void delete (key in node ? node : node.on!)[key];
   return { reconfig: changed(reconfigMachine, { [path]: remove }) };
 }
@@ -138,7 +139,7 @@ export const ROLE_DELETIONS: readonly Deletion[] = [
   {
     name: "a serving learner keeps its role",
     story: "A reconfig makes it an observer, and it goes on following.",
-    before: /guard: "hasOtherRole",\s+target: "changingRole"/,
+    before: new RegExp(`guard: "hasOtherRole",\\s+target: "${"changingRole" satisfies KeyOf<typeof reconfigMachine>}"`),
     after: "",
     faults: 0,
   },

@@ -5,6 +5,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import type { KeyOf } from "../../spec/chart-states.ts";
+import type { forwardedWriteMachine } from "../../spec/serving/forwarded-write.machine.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Mutant } from "../checker/check.ts";
 import type { runSchedule } from "../models/servers/run.ts";
@@ -85,7 +87,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "the next history does not answer a write in doubt",
     story: "So the write is submitted again, although it has taken effect.",
     file: WRITE_CHART,
-    before: /COMMITTED: "#answered",\s+EPOCH_CHANGED/,
+    before: /COMMITTED: "#\w+",\s+EPOCH_CHANGED/,
     after: "EPOCH_CHANGED",
     bounds: TWO_CRASHES,
     killer: "WritesInOrder",
@@ -135,7 +137,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "a write is submitted again in the same epoch",
     story: "Only the link had broken, and the leader still has the write.",
     file: WRITE_CHART,
-    before: 'target: "givenUp"',
+    before: `target: "${"givenUp" satisfies KeyOf<typeof forwardedWriteMachine>}"`,
     after: "...submit",
     bounds: SAME_EPOCH,
     killer: "WritesInOrder",
@@ -507,7 +509,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     name: "a server that is cut off sends nobody away",
     story: "Its clients wait in silence while their sessions run out.",
     file: LEASE_CHART,
-    before: 'after: { confirmLimit: "overdue" },',
+    before: /after: \{ confirmLimit: "\w+" \},/,
     after: "",
     bounds: CUT_OFF,
     killer: "SentAwayInTime",

@@ -42,3 +42,26 @@ test("the check is as frequent as it is set, whatever the tick, and removes unus
     expect([...(await world.get(zk.getChildren("/")))].sort()).toEqual([...left, "zookeeper"]);
   }
 });
+
+test.for(["refreshed", "created anew"])(
+  "a TTL node that is %s at any moment around its expiry lives for its whole time",
+  async (how) => {
+    const config = "extendedTypesEnabled=true\nznode.container.checkIntervalMs=20";
+    const world = new World({ seed: 4, servers: 3, config, disk: { minDelayMs: 10, maxDelayMs: 30 } });
+    world.start();
+    await world.until(() => world.serving().length === 3, 10_000);
+    const zk = world.client();
+    const outcomes = new Set<string>();
+    for (let afterMs = 400; afterMs < 540; afterMs += 5) {
+      const path = await world.get(zk.create(`/n${afterMs}`, "", { ttlMs: 500 }));
+      await world.run(afterMs);
+      const writes =
+        how === "refreshed" ? [zk.setData(path, "")] : [zk.delete(path), zk.create(path, "", { ttlMs: 500 })];
+      const settled = await world.get(Promise.allSettled(writes));
+      outcomes.add(settled[0]!.status);
+      await world.run(150);
+      expect((await world.get(zk.exists(path))) !== null, path).toBe(settled.at(-1)!.status === "fulfilled");
+    }
+    expect(outcomes.size).toBe(2);
+  },
+);

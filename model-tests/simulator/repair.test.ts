@@ -300,6 +300,20 @@ describe("a tree that differs", () => {
     },
   );
 
+  test("stays without a vote after a power failure", async () => {
+    const { world, leader, followers, paths } = await written();
+    const [victim, other] = followers as [SimServer, SimServer];
+    corrupt(victim, paths[3]!);
+    await world.get(world.client({ servers: `${leader.name}:2181` }).exists("/"));
+    expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+    for (const server of world.servers) server.crash(true);
+    for (const server of [victim, other]) server.start();
+    expect(await world.until(() => world.serving().length > 0, 10_000)).toBe(false);
+    leader.start();
+    await allServe(world, 10_000);
+    await expectKept(world, paths);
+  });
+
   test("is not outvoted by a server that has copied the leader's", async () => {
     const { world, leader, followers, paths } = await written();
     const [right, copying] = followers as [SimServer, SimServer];
@@ -321,6 +335,58 @@ describe("a tree that differs", () => {
     await world.run(2000);
     expect(world.servers.map(({ server }) => server?.counters.repairs)).toEqual([0, 0, 0]);
     expect(world.complaints().filter((line) => line.includes("digest mismatch"))).toHaveLength(2);
+  });
+});
+
+describe("under a lasting fault of the disk", () => {
+  const megabyte = Buffer.alloc(1_000_000, "x");
+
+  test("a follower stops collecting txns, and joins again when the disk answers", async () => {
+    const { world, leader, followers, paths } = await written();
+    const victim = followers[0]!;
+    victim.isDiskStalled = true;
+    const zk = world.client({ servers: `${leader.name}:2181` });
+    for (let i = 0; i < 80; i++) {
+      await world.get(zk.setData("/", megabyte));
+      await world.run(100);
+    }
+    expect(codes(victim)).toContain("DISK_BEHIND");
+    expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);
+    expect(healthOf(victim.server!.view).ready).toEqual({ ok: false, why: expect.stringContaining("Its disk hangs.") });
+    victim.isDiskStalled = false;
+    await allServe(world, 10_000);
+    await expectKept(world, paths);
+  });
+
+  test("the syncs of a follower that joins do not grow with the tree", async () => {
+    const syncs = [0, 0];
+    for (const [at, megabytes] of [1, 10].entries()) {
+      const { world, leader, followers } = await written({
+        config: "preAllocSize=4\ncommitLogCount=1\nsnapshotSizeFactor=-1",
+      });
+      const victim = followers[0]!;
+      victim.crash(false);
+      const zk = world.client({ servers: `${leader.name}:2181` });
+      for (let i = 0; i < megabytes; i++) await world.get(zk.create(`/large${i}`, megabyte));
+      victim.disk.fault = (effect) => {
+        if (effect.type === "disk.write" && effect.sync && effect.file.startsWith("snapshot")) syncs[at]!++;
+        return null;
+      };
+      victim.start();
+      await allServe(world);
+    }
+    expect(syncs).toEqual([1, 1]);
+  });
+
+  test("the scrubber gives up if every new snapshot is damaged", async () => {
+    const { world, leader } = await written({ servers: 1, tickTimeMs: 100 });
+    for (let round = 0; round < 100; round++) {
+      await write(world, 1);
+      change(leader, "snapshot.", (bytes) => bytes.fill(7, 20, 30));
+      await world.run(100);
+    }
+    expect(codes(leader).filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(3);
+    expect(healthOf(leader.server!.view).ready.why).toContain("damages every new copy");
   });
 });
 

@@ -49,15 +49,17 @@ test("a disk error during a start is reported with the file, and the next start 
   const failed = new Set<string>();
   for (let at = 0; ; at++) {
     server.crash(true);
-    let asked = 0;
+    let [asked, isOnlyMark] = [0, false];
     server.disk.fault = (effect) => {
       if (asked++ !== at) return null;
       failed.add(effect.type);
+      isOnlyMark = effect.type === "disk.read" && effect.file === "lastCommitted";
       return { code: "EIO" };
     };
     server.start();
     expect(await world.until(() => server.exit !== null || world.serving().length === 1, 10_000)).toBe(true);
     server.disk.fault = null;
+    if (server.exit === null && isOnlyMark) continue;
     if (server.exit === null) break;
     expect(server.exit.code).toBe(1);
     expect(server.exit.reason).toMatch(/^EIO: cannot \w+ (log|snap|data)(\/[\w.-]+)? at offset \d+: /);

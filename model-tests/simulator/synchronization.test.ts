@@ -91,7 +91,6 @@ test("txns that only a deposed leader had logged do not return if it loses the n
   const peer = () => deposed.server!.member.peer;
   expect(await world.until(() => hasIt() && peer().matches("looking"), 60_000)).toBe(true);
   expect(await serving(world, others, 60_000)).toBe(true);
-  await world.get(world.client({ servers: others.map(({ name }) => `${name}:2181`).join(",") }).create("/b"));
   world.network.heal();
   expect(await world.until(() => peer().state.includes(".truncating"), 120_000)).toBe(true);
   for (const other of others) world.network.reset(deposed.name, other.name);

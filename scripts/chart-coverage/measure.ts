@@ -167,8 +167,4 @@ export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<stri
     "awaitingNewLeaderAck ACK#2":
       "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
   },
-  "server-connection": {
-    "established OVERFLOWED#0":
-      "after 16 MiB of events that nobody reads; src/server/requests/scheduler/limits.test.ts writes them",
-  },
 };

@@ -13,7 +13,7 @@ test.each<[string, Zxid, object]>([
   ["is ahead in the same epoch", z(2, 7), { kind: "TRUNC", to: z(2, 2) }],
   ["is ahead in a later epoch", z(3, 1), { kind: "TRUNC", to: z(2, 2) }],
   ["led an epoch without writing in it", z(3, 0), { kind: "SNAP" }],
-  ["has a txn of the old epoch that we lack", z(1, 6), { kind: "TRUNC", to: z(1, 5) }],
+  ["has a txn of the old epoch that we lack", z(1, 6), { kind: "SNAP" }],
   ["started our epoch before its first txn", z(2, 0), { kind: "DIFF", after: z(2, 0) }],
   ["is older than the window", z(1, 1), { kind: "LOG", after: z(1, 1) }],
 ])("a learner that %s", (_, learner, plan) => {

@@ -5,12 +5,12 @@
  * `p` is the learner's last zxid. The window contains the leader's recent committed txns, all of which are also in its
  * tree.
  */
-import { counterOf, epochOf, type Zxid } from "../vocabulary.ts";
+import { counterOf, type Zxid } from "../vocabulary.ts";
 
 export type SyncPlan =
   /** The learner has a prefix of our history: send the txns after `after`, up to `upTo`. */
   | { readonly kind: "DIFF"; readonly after: Zxid; readonly upTo: Zxid }
-  /** Truncate the learner's history after `to`, then send what follows. */
+  /** Truncate the learner's history after `to`, where ours ends. */
   | { readonly kind: "TRUNC"; readonly to: Zxid; readonly upTo: Zxid }
   /** Its last zxid is older than the window: look for it in the txn log, otherwise send SNAP. */
   | { readonly kind: "LOG"; readonly after: Zxid; readonly upTo: Zxid }
@@ -46,17 +46,9 @@ export function planSync(p: Zxid, history: SyncHistory): SyncPlan {
 
 /** For a `p` within a range of txns that is completely available, from the window or from the txn log. */
 export function planWithin(p: Zxid, zxids: readonly Zxid[], upTo: Zxid): SyncPlan {
-  let previous: Zxid | undefined;
-  for (const zxid of zxids) {
-    if (zxid === p) return { kind: "DIFF", after: p, upTo };
-    if (zxid > p) {
-      if (isEpochStart(p) && previous !== undefined) return { kind: "DIFF", after: p, upTo };
-      // The learner has a txn that we lack. If it belongs to the same epoch as the previous one, the place to truncate
-      // is known; otherwise it is too risky.
-      if (previous !== undefined && epochOf(previous) === epochOf(p)) return { kind: "TRUNC", to: previous, upTo };
-      return { kind: "SNAP", upTo };
-    }
-    previous = zxid;
-  }
+  const isInRange = zxids[0]! <= p && p <= zxids.at(-1)!;
+  if (zxids.includes(p) || (isEpochStart(p) && isInRange)) return { kind: "DIFF", after: p, upTo };
+  // The learner has a txn that we lack, and we have those of a later epoch. After a TRUNC, Apache's learner would apply
+  // these without logging them, and lose them if its link broke before NEWLEADER (ZOOKEEPER-5094).
   return { kind: "SNAP", upTo };
 }

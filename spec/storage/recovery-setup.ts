@@ -247,8 +247,7 @@ export const recoverySetup = setup({
     mayRepair: ({ context }) => context.mayRepair,
     unreadableFile: ({ context, event }) =>
       context.mayRepair && event.type === "DISK_FAILED" && event.failure.code === "EIO",
-    logTooShort: ({ context, event }) =>
-      context.mayRepair && event.type === "REPLAYED" && event.lastZxid < event.committed,
+    logTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
     damaged: ({ context }) => context.damage !== null,
     unfinishedRepair: ({ context }) => context.damage === null && context.origin === "repair",
     /** A server that does not know its promises could help a deposed leader to commit. */

@@ -43,6 +43,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await dataCommands()).compareCommand,
   ],
   cut: ["remove the damaged end of a history", async () => (await dataCommands()).cutCommand],
+  salvage: ["bring an ensemble back from its best copy", async () => (await dataCommands()).salvageCommand],
   container: [
     "prepare a server from the variables of a container",
     async () => (await import("./container/command.ts")).containerCommand,

@@ -83,6 +83,12 @@ function viewOf(
     peerState: () => peerState(peer),
     diskIsFull: () => server.storage.diskIsFull,
     damage: () => server.storage.damage,
+    troubles: () => [
+      ...server.storage.troubles,
+      ...(peer.hasTag("established") && server.database.lineage.dissents
+        ? ["Its tree differs from its leader's."]
+        : []),
+    ],
     suspicion: () => {
       const { chart, isDiskStalled, withoutHistory } = member.suspicion;
       const doubtsLeader = chart.hasTag("doubtsLeader");

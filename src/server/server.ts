@@ -22,10 +22,11 @@ import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
 import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";
+import { storageConfig } from "./config/storage-config.ts";
 import { LeadershipTransfer } from "./leadership-transfer.ts";
 import { turnOf } from "./persistence/snapshot/snapshot-schedule.ts";
 import { Storage } from "./persistence/storage.ts";
-import { DEFAULT_STORAGE_CONFIG, type StorageConfig, traceWrites } from "./persistence/storage-facts.ts";
+import { traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
 import { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ConfigurationHistory } from "./replication/membership/ensemble-membership.ts";
@@ -390,23 +391,4 @@ function endOfRole(
 function userOf(host: HostFacts): string {
   for (const [key, value] of host.environment()) if (key === "user.name") return value;
   return "";
-}
-
-function storageConfig(config: ServerConfig): StorageConfig {
-  return {
-    ...DEFAULT_STORAGE_CONFIG,
-    epochFiles: !config.standalone,
-    separateLogDir: config.dataLogDir !== config.dataDir,
-    snapCount: config.snapCount,
-    compression: config.snapshotCompression,
-    preAllocSizeBytes: config.preAllocSizeBytes,
-    snapRetainCount: config.snapRetainCount,
-    forceSync: config.forceSync,
-    fsyncWarningThresholdMs: config.fsyncWarningThresholdMs,
-    digestEnabled: config.digestEnabled,
-    autoCreate: config.autoCreate,
-    trustEmptySnapshot: config.trustEmptySnapshot,
-    logsTxns: config.syncEnabled,
-    appliesOnlyCommitted: config.readOnlyModeEnabled && !config.standalone,
-  };
 }

@@ -4,11 +4,11 @@
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
-import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import type { History } from "../../history/history.ts";
 import type { Findings } from "../violation.ts";
 import type { MergedLog } from "./merged-log.ts";
+import { parseSnapshot } from "./parse-snapshot.ts";
 
 /**
  * A snapshot received from a running leader may contain parts of up to this many txns after its zxid. After replaying
@@ -129,9 +129,7 @@ class DigestReplay {
   #restore(snapshot: Buffer, zxid: Zxid): { zxid: Zxid; digest: Database["digest"] } | null {
     const database = new Database({ extendedTypes: true });
     try {
-      const parser = new SnapshotParser(database);
-      parser.push(snapshot);
-      const settled = Math.max(parser.end()?.zxid ?? zxid, zxid);
+      const settled = Math.max(parseSnapshot(snapshot, database)?.zxid ?? zxid, zxid);
       const from = this.#log.find(zxid);
       const named = this.#log.find(settled);
       if (from < 0 || named < 0) return null;

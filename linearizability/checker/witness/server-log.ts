@@ -13,8 +13,8 @@ import {
   lengthWithoutZeros,
   RecordScanner,
 } from "../../../src/server/persistence/log/log-format.ts";
-import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../../../src/server/tree/database.ts";
+import { parseSnapshot } from "./parse-snapshot.ts";
 
 const MAX_ENTRY_BYTES = 64 * 2 ** 20;
 const KEPT_ZEROS = 4096;
@@ -97,9 +97,7 @@ function startOf([oldest]: ServerLog["snapshots"]): number {
 function isEmptyTree(snapshot: Buffer): boolean {
   const database = new Database();
   try {
-    const parser = new SnapshotParser(database);
-    parser.push(snapshot);
-    parser.end();
+    parseSnapshot(snapshot, database);
   } catch (error) {
     if (error instanceof OperatingError) return false;
     throw error;

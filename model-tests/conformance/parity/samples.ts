@@ -21,7 +21,7 @@ import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
-import { scrubMachine } from "../../../spec/storage/scrub.machine.ts";
+import { storageMachine } from "../../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import { type Epoch, makeZxid, type PeerState, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
 
@@ -270,7 +270,12 @@ const all = [
     OTHER_HISTORY: record({ server, epoch }),
     HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
   }),
-  samples(scrubMachine, none, { DAMAGE_FOUND: record({ damage: failure }) }),
+  samples(storageMachine, none, {
+    DAMAGE_FOUND: record({ damage: failure }),
+    DISTRUSTED: record({ damage: failure }),
+    RECOVERY_ENDED: record({ damage: fc.option(failure, { freq: 2 }) }),
+    RECOVER: record({ truncateTo: fc.option(zxid), setsAside: fc.boolean() }),
+  }),
   samples(sessionMachine, none, {}),
 ];
 

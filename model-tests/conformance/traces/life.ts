@@ -467,7 +467,7 @@ function describe(line: TraceLine): string {
 /** The chart for a name. */
 export function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
-  if (["peer", "election", "recovery", "scrub", "serving", "reconfig", "suspicion"].includes(chart)) return chart;
+  if (["peer", "election", "recovery", "storage", "serving", "reconfig", "suspicion"].includes(chart)) return chart;
   if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;

@@ -3,7 +3,7 @@
  * messages for each event.
  */
 
-import type { AnyStateMachine } from "xstate";
+import type { AnyStateMachine, StateValueFrom } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
 import { type electionMachine, MIN_NOTIFICATION_INTERVAL_MS } from "../../../spec/election/election.machine.ts";
 import type { Ballot } from "../../../spec/election/vote-order.ts";
@@ -142,7 +142,8 @@ function contextOf(state: ChartState): ElectionContext {
   return state.context as ElectionContext;
 }
 
-function phaseOf({ value }: ChartState): ElectionServer["phase"] {
+function phaseOf(state: ChartState): ElectionServer["phase"] {
+  const value = state.value as StateValueFrom<typeof electionMachine>;
   if (value === "idle") return "idle";
   return typeof value === "object" && "settled" in value ? "settled" : "looking";
 }

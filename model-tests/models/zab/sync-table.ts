@@ -100,7 +100,6 @@ export function syncTable(bounds: TableBounds = MC10, parts: TableParts = PARTS)
         planned("too much is cut off", "TRUNC"),
         planned("the whole tree is sent", "SNAP"),
         planned("the log is enough", "log, DIFF"),
-        planned("too much is cut off, says the log", "log, TRUNC"),
         planned("the log has nothing of use", "log, SNAP"),
         sometimes("the log has a hole, so the whole tree is sent", ({ kept, outcome }) => {
           return kept !== null && kept.hole !== null && kept.tail === null && outcome?.plan === "log, SNAP";

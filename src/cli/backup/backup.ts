@@ -210,10 +210,10 @@ export class Backup {
       for (const logged of batch) {
         const { zxid, file } = logged;
         if (zxid <= this.#last) continue;
-        if (!this.#isNext(zxid, snapshots)) {
+        if (!this.#isNext(logged, snapshots)) {
           await this.#append(gathered);
           gathered = [];
-          if (!(await this.#bridge(zxid, snapshots))) return count;
+          if (!(await this.#bridge(logged, snapshots))) return count;
           if (zxid <= this.#last) continue;
         }
         if (gathered.length > 0 && gathered[0]!.file !== file) {
@@ -229,18 +229,19 @@ export class Backup {
     return count;
   }
 
-  #isNext(zxid: Zxid, snapshots: readonly SnapshotFile[]): boolean {
+  #isNext({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): boolean {
     const known = snapshots.map((file) => file.zxid);
-    return this.#joined && follows(this.#last, zxid) && !leapsOver(known, this.#last, zxid);
+    return this.#joined && previous <= this.#last && follows(this.#last, zxid) && !leapsOver(known, this.#last, zxid);
   }
 
   /**
    * Txns before `zxid` are missing: the server received them as a snapshot from its leader, or removed them before they
    * were copied. A snapshot can bridge the gap.
    */
-  async #bridge(zxid: Zxid, snapshots: readonly SnapshotFile[]): Promise<boolean> {
+  async #bridge({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): Promise<boolean> {
     for (const file of snapshots.toReversed()) {
-      const leads = file.zxid > this.#last && (file.zxid >= zxid || follows(file.zxid, zxid));
+      const leads =
+        file.zxid > this.#last && (file.zxid >= zxid || (file.zxid >= previous && follows(file.zxid, zxid)));
       if (!leads || !(await this.#copySnapshot(file))) continue;
       const data = { code: "COPY_GAP", after: formatZxid(this.#last), upTo: formatZxid(file.zxid) };
       this.#report({
@@ -300,7 +301,7 @@ export class Backup {
 function recordsOf(txns: readonly LoggedEntry[], withHeader: boolean): Buffer {
   const size = txns.reduce((sum, { entry }) => sum + entry.length + RECORD_OVERHEAD_BYTES, 0);
   const bytes = Buffer.allocUnsafeSlow(size + (withHeader ? LOG_HEADER_BYTES : 0));
-  let at = withHeader ? logHeader().copy(bytes) : 0;
+  let at = withHeader ? logHeader(txns[0]!.previous).copy(bytes) : 0;
   for (const { entry } of txns) at = putRecord(bytes, at, entry);
   return bytes;
 }

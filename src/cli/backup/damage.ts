@@ -1,13 +1,20 @@
-/** Finds the first damaged or missing part of a history, which prevents a server from starting. */
-import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+/** What a server would find at its start. The server's own recovery decides that, on a disk that ignores all changes. */
+
+import { setTimeout as passes } from "node:timers/promises";
+import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
+import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { DiskEffect } from "../../common/io/disk-io.ts";
+import type { Report } from "../../common/io/environment.ts";
 import { timeOfEntry } from "../../common/protocol/txn.ts";
-import { COMMIT_MARK_FILE, CommitMark } from "../../server/persistence/commit-mark.ts";
+import { CommitMark } from "../../server/persistence/commit-mark.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
-import { follows, judgeTail, RecordScanner } from "../../server/persistence/log/log-format.ts";
-import { leapsOver } from "../../server/persistence/log/log-replay.ts";
-import type { LogEnd } from "../../server/persistence/log/log-walk.ts";
+import type { LogEnd } from "../../server/persistence/log/log-cursor.ts";
+import { RecordScanner } from "../../server/persistence/log/log-format.ts";
+import { Storage } from "../../server/persistence/storage.ts";
+import type { StorageConfig, StorageFact, StorageFailure } from "../../server/persistence/storage-facts.ts";
+import { Database } from "../../server/tree/database.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { read } from "./disk-calls.ts";
+import { finished, read } from "./disk-calls.ts";
 
 /** Complete txns after the damage, which a replay does not reach. */
 interface Unreachable {
@@ -18,59 +25,90 @@ interface Unreachable {
   readonly toMs: number;
 }
 
-export interface Damage {
+export interface Verdict {
+  /** Why a server does not start from these files alone; null if it does. */
+  readonly failure: StorageFailure | null;
   /** The last txn that a replay reaches; NO_ZXID if there is no snapshot to begin with. */
-  readonly after: Zxid;
-  /** "log.5 at offset 1200: a damaged record". */
-  readonly what: string;
-  /** null if there are no complete txns after the damage; part of a txn may still be lost. */
-  readonly behind: Unreachable | null;
+  readonly reach: Zxid;
+  /** What the server would log on the way, such as snapshots that it skips. */
+  readonly warnings: readonly Report[];
 }
 
-/**
- * @returns null if nothing is damaged: everything after the newest complete snapshot is readable, except possibly an
- * incomplete last record
- */
-export async function findDamage(directory: DataDirectory): Promise<Damage | null> {
-  // A running server writes the mark after the log, so it is read before.
-  const committed = await new Promise<Zxid>((resolve) =>
-    new CommitMark(directory.disk).read(new Set([COMMIT_MARK_FILE]), resolve),
-  );
-  const snapshots = await directory.snapshots();
-  let after = NO_ZXID;
-  const reasons: string[] = [];
-  for (const file of snapshots) {
-    const reason = await directory.problemOf(file);
-    if (reason === null) {
-      after = file.zxid;
-      break;
-    }
-    reasons.push(`${file.name}: ${reason}`);
-  }
-  if (after === NO_ZXID && reasons.length > 0)
-    return { after, what: `No snapshot can be loaded (${reasons.join("; ")})`, behind: null };
-  const newer = snapshots.map(({ zxid }) => zxid).filter((zxid) => zxid > after);
-  const logs = logsFrom(await directory.logs(), (after + 1) as Zxid);
+export async function verdictOn({ disk }: DataDirectory, config: StorageConfig): Promise<Verdict> {
+  const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
+  const warnings: Report[] = [];
+  let hasSnapshot = false;
+  const fact = await new Promise<StorageFact>((resolve) => {
+    const push = (effect: DiskEffect): void => {
+      const answer = (failure: StorageFailure | null, result = {}): void =>
+        storage.disk.input(
+          failure
+            ? { type: "DISK_FAILED", id: effect.id, ...failure }
+            : { type: "DISK_DONE", id: effect.id, ...result },
+        );
+      if (effect.type === "disk.list") disk.list(effect.area, (failure, files) => answer(failure, { files }));
+      else if (effect.type !== "disk.read") queueMicrotask(() => answer(null));
+      else
+        disk.read(
+          effect.area,
+          effect.file,
+          effect.offset,
+          effect.length,
+          (failure, bytes) => answer(failure, { bytes }),
+          effect.gunzip,
+        );
+    };
+    const storage: Storage = new Storage({
+      database,
+      config: { ...config, appliesOnlyCommitted: false },
+      environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
+      effects: () => ({ push }),
+      report: (report) => report.level !== "info" && warnings.push(report),
+      stepped: (_chart, _from, { type }) => {
+        hasSnapshot ||= type === ("SNAPSHOT_LOADED" satisfies RecoveryEvent["type"]);
+      },
+      fact: resolve,
+    });
+    storage.recover();
+  });
+  const failure = fact.type === "STORAGE_FAILED" ? fact : null;
+  return { failure, reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID, warnings };
+}
+
+/** Time until a server that writes to the log has completed a txn. */
+const LOOK_AGAIN_MS = 300;
+
+/** For a directory whose server may be running: a log that grows while it is read looks damaged, but at another place each time. */
+export async function verdictWhileRunning(
+  directory: DataDirectory,
+  config: StorageConfig,
+): Promise<Verdict & { readonly grows: boolean }> {
+  const verdict = await verdictOn(directory, config);
+  if (verdict.failure === null) return { ...verdict, grows: false };
+  await passes(LOOK_AGAIN_MS);
+  const again = await verdictOn(directory, config);
+  const grows = again.failure === null || again.reach > verdict.reach;
+  return { ...again, grows, failure: grows ? null : again.failure };
+}
+
+/** The complete txns in the logs after `reach`; null if there are none, though a part of one may be there. */
+export async function txnsAfter(directory: DataDirectory, reach: Zxid): Promise<Unreachable | null> {
   const lost = new Lost();
-  let what: string | null = null;
-  for (const log of logs) {
-    const ends = await directory.walk([log], ({ zxid, entry, offset }) => {
-      if (what === null && zxid > after && !(follows(after, zxid) && !leapsOver(newer, after, zxid)))
-        what = `${log.name} at offset ${offset}: it continues with ${formatZxid(zxid)}, but earlier txns are missing`;
-      if (what !== null) lost.add(zxid, entry);
-      else if (zxid > after) after = zxid;
+  for (const log of logsFrom(await directory.logs(), (reach + 1) as Zxid)) {
+    const [end] = await directory.walk([log], ({ zxid, entry }) => {
+      if (zxid > reach) lost.add(zxid, entry);
       return true;
     });
-    const rest = await restOf(directory, ends[0]!);
-    if (what === null && judgeTail(rest, after) === "corrupt")
-      what = `${log.name} at offset ${ends[0]!.length}: a damaged record`;
-    if (what !== null) lost.search(rest);
+    lost.search(await restOf(directory, end!));
   }
-  const unusable = snapshots.find(({ zxid }) => zxid > after);
-  if (what === null && unusable !== undefined) what = `${unusable.name} is incomplete, and the logs end before it`;
-  if (what === null && after < committed)
-    what = `The log ends too early: lastCommitted says that it had the txn ${formatZxid(committed)}`;
-  return what === null ? null : { after, what, behind: lost.found };
+  return lost.found;
+}
+
+/** The newest txn of which any file tells, whether it can be reached or not. */
+export async function lastKnownIn(directory: DataDirectory, reach: Zxid): Promise<Zxid> {
+  const committed = await finished(new CommitMark(directory.disk).load());
+  const behind = await txnsAfter(directory, reach);
+  return Math.max(committed, behind?.last ?? NO_ZXID, await directory.lastZxid()) as Zxid;
 }
 
 async function restOf({ disk }: DataDirectory, { file, length, exact }: LogEnd): Promise<Buffer> {

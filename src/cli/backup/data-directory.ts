@@ -8,6 +8,7 @@ import type { Report } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
+import { CommitMark } from "../../server/persistence/commit-mark.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import {
   type LogFile,
@@ -17,9 +18,9 @@ import {
   type StoredFile,
   snapshotsOf,
 } from "../../server/persistence/file-names.ts";
+import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { follows } from "../../server/persistence/log/log-format.ts";
 import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
-import { type LogEnd, LogWalk } from "../../server/persistence/log/log-walk.ts";
 import {
   inspectSnapshot,
   loadSnapshot,
@@ -27,9 +28,8 @@ import {
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
 import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
+import { finished } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
-
-const BATCH_BYTES = 2 ** 20;
 
 /** A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk. */
 export interface LoggedEntry {
@@ -38,6 +38,8 @@ export interface LoggedEntry {
   readonly file: LogFile;
   /** Offset of the record in its file. */
   readonly offset: number;
+  /** The txn before its file, if the header tells. */
+  readonly previous: Zxid;
 }
 
 /** The tree right after a txn. */
@@ -93,47 +95,15 @@ export class DataDirectory {
     from = 0,
     ended: (end: LogEnd) => void = () => {},
   ): AsyncGenerator<readonly LoggedEntry[]> {
-    let batch: LoggedEntry[] = [];
-    let bytes = 0;
-    let over = false;
-    let wake = (): void => {};
-    let fail = (_refusal: Refusal): void => {};
-    const walk = new LogWalk(
-      this.disk,
-      logs,
-      {
-        record: ({ zxid, entry }, file, offset) => {
-          batch.push({ zxid, entry, file, offset });
-          bytes += entry.length;
-          if (bytes < BATCH_BYTES) return "on";
-          wake();
-          return "pause";
-        },
-        fileEnded: (end, next) => {
-          ended(end);
-          next();
-        },
-        done: () => {
-          over = true;
-          wake();
-        },
-        failed: (failure) => fail(new DiskRefusal(failure)),
-      },
-      from,
-    );
-    try {
-      for (let go = () => walk.start(); !over; go = () => walk.resume()) {
-        await new Promise<void>((resolve, reject) => {
-          [wake, fail] = [resolve, reject];
-          go();
-        });
-        const ready = batch;
-        batch = [];
-        bytes = 0;
-        yield ready;
+    for (const file of logs) {
+      const log = new LogCursor(this.disk, file, file === logs[0] ? from : 0);
+      while (await finished(log.read())) {
+        const batch: LoggedEntry[] = [];
+        while (log.next())
+          batch.push({ zxid: log.zxid, entry: log.entry, file, offset: log.offset, previous: log.previous });
+        yield batch;
       }
-    } finally {
-      walk.stop();
+      ended(log.end);
     }
   }
 
@@ -253,12 +223,6 @@ export class DataDirectory {
     );
   }
 
-  /** The reason why this snapshot cannot be loaded; null if it can. */
-  async problemOf(file: SnapshotFile): Promise<string | null> {
-    const verdict = await this.#load(file, new Database({ extendedTypes: true }));
-    return verdict.type === "whole" ? null : verdict.reason;
-  }
-
   /** Passes the logged txns after `zxid` to `visit`, up to a gap or until it returns false. @returns the last one passed */
   async #walkAfter(zxid: Zxid, visit: (logged: LoggedEntry) => boolean): Promise<Zxid> {
     const snapshots = await this.snapshots();
@@ -311,19 +275,9 @@ export class DataDirectory {
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 
-  async #load(file: SnapshotFile, database: Database): Promise<Exclude<SnapshotVerdict, { type: "failed" }>> {
-    const finished = await this.#verdict((done) => inspectSnapshot(this.disk, file, done));
-    return finished.type === "whole"
-      ? this.#verdict((done) => loadSnapshot(this.disk, file, database, done))
-      : finished;
-  }
-
-  #verdict(
-    ask: (done: (verdict: SnapshotVerdict) => void) => void,
-  ): Promise<Exclude<SnapshotVerdict, { type: "failed" }>> {
-    return new Promise((resolve, reject) =>
-      ask((verdict) => (verdict.type === "failed" ? reject(new DiskRefusal(verdict.failure)) : resolve(verdict))),
-    );
+  async #load(file: SnapshotFile, database: Database): Promise<SnapshotVerdict> {
+    const end = await finished(inspectSnapshot(this.disk, file));
+    return end.type === "whole" ? finished(loadSnapshot(this.disk, file, database)) : end;
   }
 
   async #replay(
@@ -335,23 +289,10 @@ export class DataDirectory {
   ): Promise<void> {
     const logs = await this.logs();
     if (logsFrom(logs, limit).length === 0) return;
-    return new Promise((resolve, reject) => {
-      new LogReplay({
-        disk: this.disk,
-        database,
-        logs,
-        limit,
-        unusable,
-        digest,
-        committed: null,
-        replayed: () => {},
-        report,
-        // A torn end of the log is left unchanged, since this directory may belong to a server.
-        done: () => resolve(),
-        refused: ({ message, advice = "" }) => reject(new Refusal(`${message} ${advice}`.trim())),
-        failed: (failure) => reject(new DiskRefusal(failure)),
-      }).start();
-    });
+    // A torn end of the log is left unchanged, since this directory may belong to a server.
+    const options = { disk: this.disk, database, logs, limit, unusable, digest, report };
+    const mark = await finished(new CommitMark(options.disk).load());
+    await finished(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
   }
 }
 

@@ -1,8 +1,21 @@
 /** Promise versions of storage's file operations, for tools that run sequentially. They reject with a Refusal. */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
+import { DamageError, type Job, run } from "../../server/persistence/job.ts";
 import type { StorageFailure } from "../../server/persistence/storage-facts.ts";
-import { DiskRefusal } from "./refusal.ts";
+import { DiskRefusal, Refusal } from "./refusal.ts";
+
+/** Runs one of storage's jobs. */
+export function finished<T>(job: Job<T>): Promise<T> {
+  return new Promise((resolve, reject) =>
+    run(job, resolve, (error) => {
+      const { message, advice = "" } = error.failure;
+      reject(
+        error instanceof DamageError ? new Refusal(`${message} ${advice}`.trim()) : new DiskRefusal(error.failure),
+      );
+    }),
+  );
+}
 
 /** For operations without a result. */
 export function done(call: (done: (failure: StorageFailure | null) => void) => void): Promise<void> {
@@ -33,18 +46,15 @@ export interface FileCopy {
   readonly name: string;
   /** Name of the copy; default: the same name. */
   readonly as?: string;
-  /** Called with all bytes, in order. */
-  readonly transient?: (bytes: Buffer) => void;
 }
 
 /** Overwrites an existing file with that name. */
-export async function copyFile({ from, to, area, name, as = name, transient = () => {} }: FileCopy): Promise<void> {
+export async function copyFile({ from, to, area, name, as = name }: FileCopy): Promise<void> {
   await done((removed) => to.remove(area, as, removed));
   let offset = 0;
   let bytes: Buffer;
   do {
     bytes = await read(from, area, name, offset, CHUNK_BYTES);
-    transient(bytes);
     if (bytes.length > 0 || offset === 0) await write(to, area, as, offset, bytes);
     offset += bytes.length;
   } while (bytes.length === CHUNK_BYTES);

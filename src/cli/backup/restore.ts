@@ -10,7 +10,7 @@ import { nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { isWithin } from "./compare.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { done } from "./disk-calls.ts";
+import { finished } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
 
 export interface RestoreOptions {
@@ -36,7 +36,7 @@ export async function writeNewDirectory({
   const [file] = [...(await target.logs()), ...(await target.snapshots())];
   if (file !== undefined) throw new Refusal(`The target directory is not empty: it contains ${file.name}.`);
   keepOnly(database, subtree);
-  await done((written) => beginHistory({ disk: target.disk, database, zxid, environment, done: written }));
+  await finished(beginHistory({ disk: target.disk, database, zxid, environment }));
 }
 
 function keepOnly({ tree, edits }: Database, subtree: string): void {

@@ -3,8 +3,7 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
 import { cutLogAfter } from "../../server/persistence/log/log-cut.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { copyFile } from "./disk-calls.ts";
-import { DiskRefusal } from "./refusal.ts";
+import { copyFile, finished } from "./disk-calls.ts";
 
 /**
  * Removes all txns and snapshots after `zxid`, and copies the original files to `aside` first.
@@ -22,8 +21,6 @@ export async function setAsideAfter(
   const snapshots = (await directory.snapshots()).filter((file) => file.zxid > zxid);
   for (const { name } of logs) await copyFile({ from: disk, to: aside.disk, area: "log", name });
   for (const { name } of snapshots) await copyFile({ from: disk, to: aside.disk, area: "snap", name });
-  await new Promise<void>((resolve, reject) =>
-    cutLogAfter({ disk, zxid, done: resolve, failed: (failure) => reject(new DiskRefusal(failure)) }),
-  );
+  await finished(cutLogAfter(disk, zxid));
   return [...logs, ...snapshots].map(({ name }) => name);
 }

@@ -12,7 +12,9 @@ import { reason } from "../../host/start-error.ts";
 import { certificateFits } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
+import { storageConfig } from "../../server/config/storage-config.ts";
 import { openDirectory } from "../backup/commands/places.ts";
+import { verdictWhileRunning } from "../backup/damage.ts";
 import { Refusal } from "../backup/refusal.ts";
 
 /** The lists are of sentences. */
@@ -115,10 +117,11 @@ function readStores(config: ServerConfig, prefix: "ssl." | "ssl.quorum.", found:
 async function readData(config: ServerConfig, found: FilesCheck): Promise<void> {
   const dirs = diskDirs(config.dataDir, config.dataLogDir);
   for (const directory of new Set([dirs.snap, dirs.log])) {
-    let nearest = directory;
-    while (config.createsDirectories && !existsSync(nearest)) nearest = dirname(nearest);
     try {
-      accessSync(nearest, constants.R_OK | constants.W_OK | constants.X_OK);
+      accessSync(
+        config.createsDirectories ? nearest(directory) : directory,
+        constants.R_OK | constants.W_OK | constants.X_OK,
+      );
     } catch (error) {
       throw new Refusal(`This user cannot write to ${directory}: ${reason(error)}.`);
     }
@@ -131,17 +134,20 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
   if (found.isEmpty)
     return void found.differs.push(`There is no data in ${config.dataDir}: the server would start empty.`);
   checkLogDirectory(dirs, "Is its volume mounted?");
-  if (!has(dirs.log, "log."))
-    return void found.differs.push(
+  const hasLog = has(dirs.log, "log.");
+  if (!hasLog)
+    found.differs.push(
       `There is no log in ${dirs.log}, so all writes after the last snapshot would be missing. Is dataLogDir right?`,
     );
-  if (!has(dirs.snap, "snapshot.")) {
-    if (!config.trustEmptySnapshot)
-      throw new Refusal("There are logs and no snapshot. If ZooKeeper 3.4 wrote them, set snapshot.trust.empty=true.");
-    return void found.differs.push("There is no snapshot, so the logs were not checked.");
-  }
-  await using open = openDirectory(dirs);
-  const { zxid, remarks } = await open.directory.treeAt(null);
-  found.differs.push(...remarks.map(({ message }) => message));
-  found.works.push(`The data in ${config.dataDir} is complete, up to transaction ${formatZxid(zxid)}.`);
+  // Listing a directory would create it.
+  await using open = openDirectory({ data: nearest(dirs.data), snap: nearest(dirs.snap), log: nearest(dirs.log) });
+  const { failure, reach, warnings } = await verdictWhileRunning(open.directory, storageConfig(config));
+  found.differs.push(...warnings.map(({ message }) => message));
+  if (failure !== null) throw new Refusal(`${failure.message} ${failure.advice ?? ""}`.trim());
+  if (hasLog) found.works.push(`The data in ${config.dataDir} is complete, up to transaction ${formatZxid(reach)}.`);
+}
+
+/** The directory itself, or the next one above it that exists. */
+function nearest(directory: string): string {
+  return existsSync(directory) ? directory : nearest(dirname(directory));
 }

@@ -101,9 +101,9 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   write();
   mkdirSync(join(home, "version-2"));
   writeFileSync(join(home, "version-2", "snapshot.100000000"), "not a snapshot");
-  expect((await checkFiles(file)).differs).toEqual([expect.stringContaining("There is no log")]);
+  expect((await checkFiles(file)).differs).toEqual(containing("There is no log", "snapshot.100000000 is not a usable"));
   writeFileSync(join(home, "version-2", "log.100000001"), "");
   expect((await checkFiles(file)).stops).toEqual([
-    expect.stringMatching(/^The data cannot be used\. .* snapshot\.100000000/),
+    expect.stringMatching(/^The data cannot be used\. No snapshot can be loaded/),
   ]);
 });

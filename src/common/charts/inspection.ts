@@ -11,7 +11,7 @@ import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import { scrubMachine } from "../../../spec/storage/scrub.machine.ts";
+import { storageMachine } from "../../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { ChartContent } from "./chart-trace.ts";
 
@@ -22,7 +22,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,
   election: electionMachine,
   recovery: recoveryMachine,
-  scrub: scrubMachine,
+  storage: storageMachine,
   serving: servingMachine,
   learner: learnerHandlerMachine,
   observed: observedServerMachine,

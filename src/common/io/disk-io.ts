@@ -18,6 +18,20 @@ export type DiskEffect =
       readonly file: string;
       readonly offset: number;
       readonly length: number;
+      /**
+       * Offset and length refer to the decompressed content of a gzip file, which must be read from 0 on without gaps.
+       * Damage fails with one of zlib's codes, Z_….
+       */
+      readonly gunzip?: true;
+    }
+  /** Compresses a piece of this file into deflate blocks that more can follow (RFC 1951). Nothing is written. */
+  | {
+      readonly type: "disk.deflate";
+      readonly id: number;
+      readonly area: DiskArea;
+      readonly file: string;
+      readonly bytes: Buffer;
+      readonly level: number;
     }
   /**
    * Writes at an offset, creating the file if necessary. With `sync`, data is made durable before the answer, and so is
@@ -57,7 +71,7 @@ export type DiskInput =
   | {
       readonly type: "DISK_DONE";
       readonly id: number;
-      /** Result of disk.read. The receiver owns this memory. */
+      /** Result of disk.read and disk.deflate. The receiver owns this memory. */
       readonly bytes?: Buffer;
       /** Result of disk.list. */
       readonly files?: readonly { readonly name: string; readonly size: number }[];

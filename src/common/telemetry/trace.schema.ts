@@ -45,7 +45,7 @@ const chart = named(
   "chart",
   S.String.pipe(
     S.pattern(
-      /^(peer|election|suspicion|recovery|scrub|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/,
+      /^(peer|election|suspicion|recovery|storage|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/,
     ),
   ),
 );

@@ -6,6 +6,7 @@ import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
+import { deflate, GunzipReader } from "./gzip.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
 export type DiskDirs = Readonly<Record<DiskArea, string>>;
@@ -56,6 +57,8 @@ export class NodeDisk {
   readonly #files = new Map<string, OpenFile>();
   /** Files created here whose directory entries have not been synced yet. */
   readonly #unnamed = new Set<string>();
+  /** Compressed files that are being read. */
+  readonly #gunzipped = new Map<string, GunzipReader>();
   readonly #whenIdle: (() => void)[] = [];
 
   constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void, modes: Modes = SERVER_MODES) {
@@ -79,7 +82,7 @@ export class NodeDisk {
   /** Waits for all effects and closes the files. Only then may somebody else use the directories. */
   async close(): Promise<void> {
     if (this.#lanes.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
-    for (const path of [...this.#files.keys()]) await this.#closeFile(path);
+    for (const path of [...this.#files.keys(), ...this.#gunzipped.keys()]) await this.#closeFile(path);
   }
 
   #start(path: string, lane: DiskEffect[], effect: DiskEffect): void {
@@ -141,7 +144,9 @@ export class NodeDisk {
         await mkdir(path, { recursive: true, mode: this.#modes.directory });
         return { files: await listFiles(path) };
       case "disk.read":
-        return this.#read(path, effect);
+        return effect.gunzip ? this.#gunzip(path, effect) : this.#read(path, effect);
+      case "disk.deflate":
+        return { bytes: await deflate(effect.bytes, effect.level) };
       case "disk.write":
         return this.#write(path, effect);
       case "disk.rename": {
@@ -167,6 +172,8 @@ export class NodeDisk {
         file.size = 0;
         await file.handle.truncate(effect.length);
         await file.handle.sync();
+        // A process that was killed may have left the name of its last log unsynced.
+        await syncDirectory(this.#dirs[effect.area]);
         return NOTHING;
       }
     }
@@ -185,6 +192,18 @@ export class NodeDisk {
     // another file.
     if (used < length && this.#files.get(path)?.writable === false) await this.#closeFile(path);
     return { bytes: bytes.subarray(0, used) };
+  }
+
+  async #gunzip(path: string, { offset, length }: EffectOf<"disk.read">): Promise<Answer> {
+    if (offset === 0) {
+      await this.#closeFile(path);
+      this.#gunzipped.set(path, new GunzipReader(path));
+    }
+    const reader = this.#gunzipped.get(path);
+    if (reader?.offset !== offset) throw Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
+    const bytes = await reader.read(length);
+    if (bytes.length < length) await this.#closeFile(path);
+    return { bytes };
   }
 
   async #write(path: string, { offset, bytes, size, sync, area }: EffectOf<"disk.write">): Promise<Answer> {
@@ -211,7 +230,8 @@ export class NodeDisk {
       const { appender } = file;
       file.appender = null;
       await appender?.close();
-      file.appender = await openAppender({ path, ...file });
+      // Opening costs a sync, which is wasted if the next such write extends the file again.
+      if (size === undefined || file.end + sizeOf(bytes) <= size) file.appender = await openAppender({ path, ...file });
     }
     return NOTHING;
   }
@@ -223,7 +243,7 @@ export class NodeDisk {
       this.#files.set(path, known);
       return known;
     }
-    await this.#closeFile(path);
+    if (known !== undefined) await this.#closeFile(path);
     const file = writable
       ? await this.#openForWriting(path)
       : openFile(await open(path, constants.O_RDONLY), false, Number.POSITIVE_INFINITY);
@@ -243,6 +263,8 @@ export class NodeDisk {
   }
 
   async #closeFile(path: string): Promise<void> {
+    this.#gunzipped.get(path)?.close();
+    this.#gunzipped.delete(path);
     const file = this.#files.get(path);
     if (file === undefined) return;
     this.#files.delete(path);

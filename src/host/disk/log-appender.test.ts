@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
-const SIZE = 8 * 2 ** 20;
+const SIZE = 24 * 2 ** 20;
 
 /** A file that starts with `text`, followed by zeros. */
 async function preallocated(text: string, size = SIZE): Promise<{ path: string; handle: FileHandle }> {
@@ -50,7 +50,7 @@ onLinux("a log in a file that was made long enough", () => {
     const { path, handle } = await preallocated("header");
     const appender = (await openAppender({ path, handle, end: 6, size: SIZE })) as LogAppender;
     let expected = Buffer.from("header");
-    const lengths = [1, 4090, 4096, 8192, 5, 4095, 100_000, 1, 2 ** 20, 2 ** 20 + 1, 3_000_000, 17];
+    const lengths = [1, 4090, 4096, 8192, 5, 4095, 100_000, 1, 65 * 2 ** 16, 65 * 2 ** 16 + 1, 9_000_000, 17];
     for (const [i, length] of lengths.entries()) {
       const group = pattern(length, i);
       expect(appender.takes(expected.length, length)).toBe(true);

@@ -12,7 +12,8 @@ import { type FileHandle, open } from "node:fs/promises";
 
 /** A multiple of every disk's block size, used as the alignment of memory. */
 const BLOCK_BYTES = 4096;
-const MEMORY_BYTES = 2 ** 20;
+/** Room for the largest group, since each part of one would cost a sync. Pages that are never used cost nothing. */
+const MEMORY_BYTES = 4 * 2 ** 20 + 2 ** 16;
 
 /** WebAssembly memory starts at a page boundary, unlike a Buffer. It is used only for that; no code is compiled. */
 declare const WebAssembly: {

@@ -6,6 +6,7 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { DiskClient } from "../../server/persistence/disk-client.ts";
+import { run } from "../../server/persistence/job.ts";
 import { beginHistory } from "../../server/persistence/new-history.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { diskDirs, NodeDisk } from "./disk.ts";
@@ -24,13 +25,7 @@ export async function replaceTree(
   const files = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), (input) => disk.input(input));
   try {
     await new Promise<void>((resolve, reject) =>
-      beginHistory({
-        disk,
-        database,
-        zxid,
-        environment,
-        done: (failure) => (failure === null ? resolve() : reject(new Error(failure.message))),
-      }),
+      run(beginHistory({ disk, database, zxid, environment }), resolve, reject),
     );
   } finally {
     await files.close();

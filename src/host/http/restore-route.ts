@@ -8,6 +8,7 @@ import { EpochError } from "../../server/persistence/new-history.ts";
 import { SnapshotParser } from "../../server/persistence/snapshot/snapshot-reader.ts";
 import { newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
+import { withoutGzip } from "../disk/gzip.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 import { problem } from "./snapshot-route.ts";
 
@@ -64,7 +65,7 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
 async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<Database> {
   const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
   const parser = new SnapshotParser(database);
-  for await (const chunk of request as AsyncIterable<Buffer>) parser.push(chunk);
+  for await (const chunk of withoutGzip(request)) parser.push(chunk);
   database.lastProcessedZxid = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree)) as Zxid;
   return database;
 }

@@ -30,6 +30,7 @@ export function healthOf(view: ServerView): Health {
     ...(damage === null ? [] : [`It has no vote until a quorum of intact servers has repaired it: ${damage}`]),
     ...(withoutHistory.length === 0 ? [] : [`Without a history and a vote: server ${withoutHistory.join(", ")}.`]),
     ...(hangs ? ["Its disk hangs."] : []),
+    ...view.troubles(),
   ].join(" ");
   return { live: { ok: !done, why }, ready: { ok: view.mode() !== null && !hangs, why } };
 }

@@ -34,6 +34,8 @@ export interface ServerView {
   diskIsFull(): boolean;
   /** What is wrong with this server's history, until it has been repaired (decision 14); otherwise null. */
   damage(): string | null;
+  /** Lasting faults under which the server goes on, as sentences. */
+  troubles(): readonly string[];
   /** What the suspicion chart says (decision 13). A full disk stalls too. */
   suspicion(): {
     readonly isDiskStalled: boolean;

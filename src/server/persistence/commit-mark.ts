@@ -6,6 +6,7 @@
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
+import { type Job, remove, wait } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
@@ -14,26 +15,36 @@ const BYTES = 34;
  * Unused ones are saved up to the second limit, for the moments when all txns are committed.
  */
 const EVERY_MS = 10;
+/** A standalone server only needs the mark to tell damage from a torn write. */
+const ALONE_EVERY_MS = 200;
 const SAVED_MS = 5000;
 
 export class CommitMark {
   readonly #disk: DiskClient;
+  readonly #everyMs: number;
+  #read: Zxid = NO_ZXID;
   #written: Zxid = NO_ZXID;
   #busy = false;
   #writtenMs = Number.NEGATIVE_INFINITY;
   #allowedFromMs = Number.NEGATIVE_INFINITY;
 
-  constructor(disk: DiskClient) {
+  constructor(disk: DiskClient, isAlone = false) {
     this.#disk = disk;
+    this.#everyMs = isAlone ? ALONE_EVERY_MS : EVERY_MS;
+  }
+
+  /** As it was last read or written; NO_ZXID if unknown. */
+  get zxid(): Zxid {
+    return Math.max(this.#read, this.#written) as Zxid;
   }
 
   /** Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is under way. */
   write(zxid: Zxid, isLast: boolean, clock: Pick<Environment, "monotonicMs">): void {
     if (this.#busy || zxid <= this.#written) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + EVERY_MS)) return;
+    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + this.#everyMs)) return;
     this.#writtenMs = nowMs;
-    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - SAVED_MS) + EVERY_MS;
+    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - SAVED_MS) + this.#everyMs;
     this.#busy = true;
     this.#written = zxid;
     const text = zxid.toString(16).padStart(16, "0");
@@ -44,18 +55,26 @@ export class CommitMark {
     });
   }
 
-  /** The file is set aside with the history that it describes. */
+  /** The file is set aside or removed. */
   forget(): void {
+    this.#read = NO_ZXID;
     this.#written = NO_ZXID;
   }
 
-  /** `listed`: the file names in the directory. The result is NO_ZXID if unknown. */
-  read(listed: ReadonlySet<string>, done: (zxid: Zxid) => void): void {
-    if (!listed.has(COMMIT_MARK_FILE)) return done(this.#written);
-    this.#disk.read("snap", COMMIT_MARK_FILE, 0, BYTES, (failure, bytes) => {
-      const [, first, second] = /^([0-9a-f]{16}) ([0-9a-f]{16})\n$/.exec(bytes.toString("latin1")) ?? [];
-      const found = failure === null && first !== undefined && first === second ? Number.parseInt(first, 16) : NO_ZXID;
-      done(Math.max(found, this.#written) as Zxid);
-    });
+  /** To be run before the log is cut after `zxid`. A master that lags behind this server may ask for that. */
+  *lowerTo(zxid: Zxid): Job {
+    if (this.zxid <= zxid) return;
+    this.forget();
+    yield* remove(this.#disk, "snap", COMMIT_MARK_FILE);
+  }
+
+  /** A file that cannot be read says nothing. */
+  *load(): Job<Zxid> {
+    const bytes = yield* wait<Buffer>((resume) =>
+      this.#disk.read("snap", COMMIT_MARK_FILE, 0, BYTES, (_, found) => resume(null, found)),
+    );
+    const [, text] = /^([0-9a-f]{16}) \1\n$/.exec(bytes.toString("latin1")) ?? [];
+    this.#read = text === undefined ? NO_ZXID : (Number.parseInt(text, 16) as Zxid);
+    return this.zxid;
   }
 }

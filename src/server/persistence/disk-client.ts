@@ -18,7 +18,7 @@ type DiskResult = Pick<Extract<DiskInput, { type: "DISK_DONE" }>, "bytes" | "fil
 
 interface Waiting {
   /** Gets either a failure or the result. */
-  readonly done: (failure: StorageFailure | null, result: DiskResult) => void;
+  done: (failure: StorageFailure | null, result: DiskResult) => void;
   readonly what: string;
   readonly file: string;
   readonly offset: number;
@@ -29,7 +29,7 @@ interface Waiting {
   readonly repeatable: DiskEffect | null;
 }
 
-interface WriteOptions {
+export interface WriteOptions {
   readonly sync: boolean;
   /** Minimum size of the file in bytes afterwards. */
   readonly size?: number;
@@ -95,6 +95,20 @@ export class DiskClient {
     waiting.done({ code, message: text, file, offset }, NO_RESULT);
   }
 
+  /** Calls back when the changes to files that are under way now have ended, also those of cancelled jobs. */
+  whenSettled(settled: () => void): void {
+    const changes = [...this.#waiting.values()].filter(({ what }) => what !== "read" && what !== "list");
+    let left = changes.length;
+    if (left === 0) settled();
+    for (const change of changes) {
+      const { done } = change;
+      change.done = (failure, result) => {
+        done(failure, result);
+        if (--left === 0) settled();
+      };
+    }
+  }
+
   /** Ignores the results of all operations in progress. The operations themselves continue. */
   abandon(): void {
     this.#waiting.clear();
@@ -114,10 +128,22 @@ export class DiskClient {
     offset: number,
     length: number,
     done: (failure: StorageFailure | null, bytes: Buffer) => void,
+    gunzip = false,
   ): void {
     assert(offset >= 0 && length > 0, "A read names bytes.");
     const id = this.#wait("read", area, file, offset, (failure, { bytes = EMPTY }) => done(failure, bytes));
-    this.#effects().push({ type: "disk.read", id, area, file, offset, length });
+    this.#effects().push({ type: "disk.read", id, area, file, offset, length, ...(gunzip && { gunzip }) });
+  }
+
+  deflate(
+    area: DiskArea,
+    file: string,
+    plain: Buffer,
+    level: number,
+    done: (failure: StorageFailure | null, bytes: Buffer) => void,
+  ): void {
+    const id = this.#wait("compress", area, file, 0, (failure, { bytes = EMPTY }) => done(failure, bytes));
+    this.#effects().push({ type: "disk.deflate", id, area, file, bytes: plain, level });
   }
 
   /** `bytes` must not change until `done` is called. */

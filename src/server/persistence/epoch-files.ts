@@ -10,14 +10,22 @@
  * overwritten in place with one sync. This matters because an election waits for four of these writes.
  */
 import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
-import type { DiskClient, Done } from "./disk-client.ts";
+import type { DiskClient } from "./disk-client.ts";
+import { type Job, read, remove, rename, run, StorageError, wait, write } from "./job.ts";
 import type { EpochKind, StorageFailure } from "./storage-facts.ts";
 
 const MAX_FILE_BYTES = 16_384;
 export const ACCEPTED_COPY = "acceptedEpoch.copy";
 
-/** `epoch` is null if the file does not exist. Content that cannot be read or is no number is a failure BAD_EPOCH_FILE. */
-export type EpochRead = (failure: StorageFailure | null, epoch: Epoch | null, note: string | null) => void;
+export interface EpochRead {
+  /** null if the file does not exist, or is unreadable. */
+  readonly epoch: Epoch | null;
+  readonly note: string | null;
+  /** Set if the content cannot be read or is no number. */
+  readonly unreadable: StorageFailure | null;
+}
+
+const NO_FILE: EpochRead = { epoch: null, note: null, unreadable: null };
 
 /** The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid content. */
 function parseEpoch(bytes: Buffer): Epoch | null {
@@ -59,7 +67,7 @@ export class EpochFiles {
   /** Content of the files, by name, as read or written here. */
   readonly #contents = new Map<string, Buffer>();
 
-  constructor(disk: DiskClient, failed: (failure: StorageFailure) => void) {
+  constructor(disk: DiskClient, failed: (failure: StorageFailure) => void = () => {}) {
     this.#disk = disk;
     this.#failed = failed;
   }
@@ -74,6 +82,11 @@ export class EpochFiles {
     if (this.#queue.length === 1) this.#next();
   }
 
+  /** `write` as a step of a job. */
+  store(kind: EpochKind, epoch: Epoch, note: string | null = null): Job {
+    return wait((resume) => this.write(kind, epoch, note, () => resume(null), resume));
+  }
+
   /** Calls back when no write is under way, at once if there is none. Never after a failure. */
   whenQuiet(callback: () => void): void {
     if (this.#queue.length === 0) callback();
@@ -81,35 +94,40 @@ export class EpochFiles {
   }
 
   /** `listed`: whether the directory contains the file. A missing file is not a failure. */
-  read(file: string, listed: boolean, done: EpochRead): void {
+  *read(file: string, listed: boolean): Job<EpochRead> {
     this.#contents.delete(file);
-    if (!listed) return done(null, null, null);
-    this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (failure, bytes) => {
-      if (failure?.code === "EIO") return done({ ...failure, code: "BAD_EPOCH_FILE" }, null, null);
-      if (failure !== null) return done(failure, null, null);
-      this.#contents.set(file, bytes);
-      const epoch = parseEpoch(bytes);
-      if (epoch !== null) return done(null, epoch, parseNote(bytes));
-      const named = Number.parseInt(bytes.toString("latin1"), 10);
-      const message =
-        named > MAX_EPOCH
-          ? `snap/${file} names epoch ${named}, which no ensemble can have reached.`
-          : `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}.`;
-      done({ code: "BAD_EPOCH_FILE", message, advice: WAY_OUT, file: `snap/${file}`, offset: 0 }, null, null);
-    });
+    if (!listed) return NO_FILE;
+    let bytes: Buffer;
+    try {
+      bytes = yield* read(this.#disk, "snap", file, 0, MAX_FILE_BYTES);
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.failure.code !== "EIO") throw error;
+      return { ...NO_FILE, unreadable: { ...error.failure, code: "BAD_EPOCH_FILE" } };
+    }
+    this.#contents.set(file, bytes);
+    const epoch = parseEpoch(bytes);
+    if (epoch !== null) return { epoch, note: parseNote(bytes), unreadable: null };
+    const named = Number.parseInt(bytes.toString("latin1"), 10);
+    const message =
+      named > MAX_EPOCH
+        ? `snap/${file} names epoch ${named}, which no ensemble can have reached.`
+        : `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}.`;
+    return {
+      ...NO_FILE,
+      unreadable: { code: "BAD_EPOCH_FILE", message, advice: WAY_OUT, file: `snap/${file}`, offset: 0 },
+    };
   }
 
   /**
    * Like `read`, but the content is synced before it is returned, because this server's promises to others depend on
    * it.
    */
-  readDurable(file: string, listed: boolean, done: EpochRead): void {
-    this.read(file, listed, (failure, epoch, note) => {
-      if (failure !== null || !this.#contents.has(file)) return done(failure, epoch, note);
-      // A process that was killed while overwriting a digit may have left the new digit only in the page cache. This
-      // writes no data, so it also succeeds on a full disk.
-      this.#disk.write("snap", file, 0, [], { sync: true, patient: true }, (unsynced) => done(unsynced, epoch, note));
-    });
+  *readDurable(file: string, listed: boolean): Job<EpochRead> {
+    const found = yield* this.read(file, listed);
+    // A process that was killed while overwriting a digit may have left the new digit only in the page cache. This
+    // writes no data, so it also succeeds on a full disk.
+    if (found.epoch !== null) yield* write(this.#disk, "snap", file, 0, [], DURABLY);
+    return found;
   }
 
   /** The note in currentEpoch, after the writes that are under way. */
@@ -152,31 +170,22 @@ export class EpochFiles {
     const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
     const files = filesOf(kind);
     let left = files.length;
-    for (const file of files)
-      this.#store(file, bytes, (failure) => {
-        if (failure !== null) return failed(failure);
-        this.#contents.set(file, bytes);
-        if (--left === 0) this.#written();
-      });
+    const stored = () => --left === 0 && this.#written();
+    for (const file of files) run(this.#overwrite(file, bytes), stored, ({ failure }) => failed(failure));
   }
 
-  #store(file: string, bytes: Buffer, done: Done): void {
+  *#overwrite(file: string, bytes: Buffer): Job {
+    const disk = this.#disk;
     const at = onlyDifference(this.#contents.get(file), bytes);
-    if (at !== null) return this.#disk.write("snap", file, at, [bytes.subarray(at, at + 1)], DURABLY, done);
-    if (this.#clean.has(file)) return this.#replace(file, bytes, done);
-    // An interrupted write may have left a longer number, whose last digits would remain.
-    this.#disk.remove("snap", temporary(file), (failure) => {
-      if (failure !== null) return done(failure);
+    if (at !== null) yield* write(disk, "snap", file, at, [bytes.subarray(at, at + 1)], DURABLY);
+    else {
+      // An interrupted write may have left a longer number, whose last digits would remain.
+      if (!this.#clean.has(file)) yield* remove(disk, "snap", temporary(file));
       this.#clean.add(file);
-      this.#replace(file, bytes, done);
-    });
-  }
-
-  #replace(file: string, bytes: Buffer, done: Done): void {
-    this.#disk.write("snap", temporary(file), 0, [bytes], DURABLY, (failure) => {
-      if (failure !== null) done(failure);
-      else this.#disk.rename("snap", temporary(file), file, done);
-    });
+      yield* write(disk, "snap", temporary(file), 0, [bytes], DURABLY);
+      yield* rename(disk, "snap", temporary(file), file);
+    }
+    this.#contents.set(file, bytes);
   }
 
   #written(): void {

@@ -10,8 +10,8 @@ import type { Environment } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
-import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
-import type { StorageFailure } from "./storage-facts.ts";
+import type { Job } from "./job.ts";
+import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 
 /**
  * Number of elections that the old ensemble may have had after the backup. It is a constant, so that all servers that
@@ -41,13 +41,11 @@ export function firstZxidAfter(newest: Zxid, given: string | null = null): Zxid 
 
 export interface NewHistoryOptions {
   readonly disk: DiskClient;
-  /** Loses its sessions, ephemeral nodes and configuration. Must not be changed until `done`. */
+  /** Loses its sessions, ephemeral nodes and configuration. Must not be changed until the end. */
   readonly database: Database;
   /** From `firstZxidAfter`. */
   readonly zxid: Zxid;
   readonly environment: Environment;
-  /** null means that the tree is durable. */
-  readonly done: (failure: StorageFailure | null) => void;
 }
 
 export function removeEphemerals(database: Database, zxid: Zxid): void {
@@ -55,24 +53,16 @@ export function removeEphemerals(database: Database, zxid: Zxid): void {
     for (const path of database.ephemeralsOf(owner)) database.edits.delete(path, zxid);
 }
 
-export function beginHistory({ disk, database, zxid, environment, done }: NewHistoryOptions): void {
-  const epochs = new EpochFiles(disk, done);
+export function* beginHistory({ disk, database, zxid, environment }: NewHistoryOptions): Job {
+  const epochs = new EpochFiles(disk);
   removeEphemerals(database, zxid);
   database.sessions.clear();
   // The members of the new ensemble come from its own configuration.
   database.setConfigText("", 0 as Zxid, 0);
   database.lastProcessedZxid = zxid;
-  const snapshot = new SnapshotWriter({
-    disk,
-    database,
-    environment,
-    digestEnabled: true,
-    whenLogDurable: (durable) => durable(),
-    done: () => epochs.write("currentEpoch", epochOf(zxid), null, () => done(null)),
-    failed: done,
-    overtaken: () => {},
-  });
   // This promise is harmless if the process dies here. With it, the next start recognizes that the snapshot belongs to
   // the epoch after currentEpoch.
-  epochs.write("acceptedEpoch", epochOf(zxid), null, () => snapshot.start());
+  yield* epochs.store("acceptedEpoch", epochOf(zxid));
+  yield* writeSnapshot({ disk, database, environment, digestEnabled: true });
+  yield* epochs.store("currentEpoch", epochOf(zxid));
 }

@@ -1,83 +1,35 @@
 import type { Reporter } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import { failureOf, type Job, list, remove } from "./job.ts";
 import { inspectSnapshot } from "./snapshot/snapshot-reader.ts";
-import type { StorageFailure } from "./storage-facts.ts";
 
 /**
  * Removes old logs, then old snapshots, oldest first and one at a time. A snapshot from a leader is the only sign that
  * txns are missing in the log before it, so it must outlive that log, even if a crash interrupts the purge. Disk errors
- * are reported but not fatal, since no needed file is lost. Always calls `over` at the end.
+ * are only reported, since no needed file is lost.
  */
-export class Purge {
-  readonly #disk: DiskClient;
-  readonly #retain: number;
-  readonly #report: Reporter;
-  readonly #over: () => void;
-  #cancelled = false;
+export function* purge(disk: DiskClient, retain: number, report: Reporter): Job {
+  const failure = yield* failureOf(removeOldFiles(disk, retain, report));
+  if (failure !== null)
+    report({ level: "warn", message: `Purge stopped: ${failure.message}`, data: { code: failure.code } });
+}
 
-  constructor(disk: DiskClient, retain: number, report: Reporter, over: () => void) {
-    this.#disk = disk;
-    this.#retain = retain;
-    this.#report = report;
-    this.#over = over;
-  }
-
-  start(): void {
-    this.#disk.list("snap", (snapFailure, snapFiles) => {
-      if (snapFailure !== null) return this.#failed(snapFailure);
-      this.#disk.list("log", (logFailure, logFiles) => {
-        if (logFailure !== null) return this.#failed(logFailure);
-        this.#inspect(snapshotsOf(snapFiles), 0, [], logsOf(logFiles));
-      });
-    });
-  }
-
-  /** Removes nothing more and calls `over` at once. */
-  cancel(): void {
-    if (this.#cancelled) return;
-    this.#cancelled = true;
-    this.#over();
-  }
-
-  #inspect(all: readonly SnapshotFile[], index: number, valid: SnapshotFile[], logs: readonly LogFile[]): void {
-    if (this.#cancelled) return;
-    const file = all[index];
-    if (file === undefined || valid.length === this.#retain) return this.#remove(all, valid, logs);
-    inspectSnapshot(this.#disk, file, (verdict) => {
-      if (verdict.type === "failed") return this.#failed(verdict.failure);
-      if (verdict.type === "whole") valid.push(file);
-      this.#inspect(all, index + 1, valid, logs);
-    });
-  }
-
-  #remove(all: readonly SnapshotFile[], valid: readonly SnapshotFile[], logs: readonly LogFile[]): void {
-    const plan = planPurge(all, valid, logs, this.#retain);
-    const files = [
-      ...plan.logs.map((file) => ({ area: "log", file }) as const),
-      ...plan.snapshots.toReversed().map((file) => ({ area: "snap", file }) as const),
-    ];
-    if (files.length > 0) {
-      const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
-      this.#report({ level: "info", message: "Old snapshots and logs are removed.", data });
-    }
-    const next = (index: number): void => {
-      if (this.#cancelled) return;
-      const file = files[index];
-      if (file === undefined) return this.cancel();
-      this.#disk.remove(file.area, file.file, (failure) => {
-        if (failure !== null) this.#failed(failure);
-        else next(index + 1);
-      });
-    };
-    next(0);
-  }
-
-  #failed(failure: StorageFailure): void {
-    if (this.#cancelled) return;
-    this.#report({ level: "warn", message: `Purge stopped: ${failure.message}`, data: { code: failure.code } });
-    this.cancel();
-  }
+function* removeOldFiles(disk: DiskClient, retain: number, report: Reporter): Job {
+  const snapshots = snapshotsOf(yield* list(disk, "snap"));
+  const logs = logsOf(yield* list(disk, "log"));
+  const valid: SnapshotFile[] = [];
+  for (const file of snapshots)
+    if (valid.length < retain && (yield* inspectSnapshot(disk, file)).type === "whole") valid.push(file);
+  const plan = planPurge(snapshots, valid, logs, retain);
+  const files = [
+    ...plan.logs.map((file) => ({ area: "log", file }) as const),
+    ...plan.snapshots.toReversed().map((file) => ({ area: "snap", file }) as const),
+  ];
+  if (files.length === 0) return;
+  const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
+  report({ level: "info", message: "Old snapshots and logs are removed.", data });
+  for (const { area, file } of files) yield* remove(disk, area, file);
 }
 
 // Determines the files that no recovery needs any more (PurgeTxnLog), by the zxids in their names, never by their age.

@@ -215,9 +215,22 @@ describe("the start is refused without changing the disk if", () => {
     expect(refused((log) => log.fill(0, recordAt(2), recordAt(4)))).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(2)}`);
   });
 
-  test.each([1, 3, 20])("%i MB of zeros precede valid records", (megabytes) => {
+  test("a sector of zeros precedes whole records in a log of Apache's", () => {
+    const withHole = (log: Buffer) => [
+      logHeader(),
+      log.subarray(16, recordAt(3)),
+      Buffer.alloc(1024),
+      log.subarray(recordAt(4)),
+    ];
+    expect(refused((log, disk) => disk.put("log", "log.1", Buffer.concat(withHole(log))))).toBe(
+      `CORRUPT_RECORD log/log.1 ${recordAt(3)}`,
+    );
+  });
+
+  test.each([1, 3, 20])("%i MB of zeros precede committed records", (megabytes) => {
     expect(
       refused((log, disk) => {
+        disk.put("snap", "lastCommitted", Buffer.from("0000000000000003 0000000000000003\n"));
         const zeros = Buffer.alloc(megabytes * 2 ** 20);
         disk.put("log", "log.1", Buffer.concat([log.subarray(0, recordAt(3)), zeros, log.subarray(recordAt(3))]));
       }),

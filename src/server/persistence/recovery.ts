@@ -9,14 +9,16 @@ import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
+import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { isTemporary, type LogFile, logsOf, type SnapshotFile, type StoredFile, snapshotsOf } from "./file-names.ts";
-import { LogReplay } from "./log/log-replay.ts";
-import { LogWalk } from "./log/log-walk.ts";
+import { DamageError, failureOf, type Job, list, remove, run, StorageError, truncate, write } from "./job.ts";
+import { LogCursor } from "./log/log-cursor.ts";
+import { LogReplay, type Replayed } from "./log/log-replay.ts";
 import { asidePrefix, type PlacedFile, placed, setAside } from "./set-aside.ts";
 import type { SnapshotDigest } from "./snapshot/snapshot-format.ts";
-import { inspectSnapshot, loadSnapshot, type SnapshotVerdict } from "./snapshot/snapshot-reader.ts";
-import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
+import { inspectSnapshot, loadSnapshot } from "./snapshot/snapshot-reader.ts";
+import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 import {
   type EpochKind,
   type KnownCommits,
@@ -32,6 +34,7 @@ const MAX_SNAPSHOTS = 100;
 const INITIALIZE = "initialize";
 /** Errors that occur if the log belongs to another user or its file system is read-only. */
 const NOT_WRITABLE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS"]);
+const AREA_OF = { removeSnapshot: "snap", removeLeftover: "snap", removeLog: "log", removeMarker: "data" } as const;
 const UNFINISHED_EPOCH = "currentEpoch.tmp";
 
 /** What this run is for. */
@@ -46,8 +49,8 @@ export interface RecoveryOptions {
   readonly environment: Environment;
   readonly replayed: ReplayedTxn;
   readonly report: Reporter;
-  /** Calls back once no write is under way. */
-  readonly settle: (settled: () => void) => void;
+  /** Waits until no write is under way. */
+  readonly settle: () => Job;
   readonly recovered: (
     end: Extract<RecoveryEffect, { type: "recovery.recovered" }>,
     note: string | null,
@@ -62,7 +65,6 @@ export class Recovery {
   readonly #options: RecoveryOptions;
   readonly #chart: ChartRunner<typeof recoveryMachine, RecoveryEffect>;
   readonly #truncateTo: Zxid | null;
-  readonly #mayRepair: boolean;
   #snapshots: readonly SnapshotFile[] = [];
   #logs: readonly LogFile[] = [];
   /** Names in the snapshot directory, including epoch files and the remains of interrupted writes. */
@@ -71,9 +73,8 @@ export class Recovery {
   #digest: SnapshotDigest | null = null;
   /** The second line of currentEpoch. */
   #note: string | null = null;
-  #replayedCount = 0;
+  #torn: Replayed["torn"] = null;
   #commits: KnownCommits | null = null;
-  #committed = NO_ZXID;
   #history: readonly PlacedFile[] = [];
   /** Epoch files whose content is kept under another name before they are written. */
   readonly #keptEpochs = new Set<string>();
@@ -83,7 +84,6 @@ export class Recovery {
     const { epochFiles, autoCreate, trustEmptySnapshot } = options.config;
     this.#options = options;
     this.#truncateTo = task.truncateTo;
-    this.#mayRepair = task.mayRepair;
     this.#asidePrefix = asidePrefix(options.environment.wallMs());
     this.#chart = new ChartRunner<typeof recoveryMachine, RecoveryEffect>(recoveryMachine, {
       name: "recovery",
@@ -101,79 +101,74 @@ export class Recovery {
     this.#chart.start();
   }
 
-  /** State of the chart for the operator: "history.replaying", "epochs.reading". */
-  get state(): string {
-    return this.#chart.state;
-  }
-
-  #send(event: RecoveryEvent): void {
-    this.#chart.send(event);
-  }
-
+  /** Each effect is a job that ends with the chart's next event. */
   #perform(effect: RecoveryEffect): void {
+    const chart = this.#chart;
+    run(
+      this.#jobOf(effect),
+      (event) => event !== null && chart.send(event),
+      (error) =>
+        chart.send({ type: error instanceof DamageError ? "DATA_REFUSED" : "DISK_FAILED", failure: error.failure }),
+    );
+  }
+
+  *#jobOf(effect: RecoveryEffect): Job<RecoveryEvent | null> {
+    const { disk, database, environment, config, settle, failed } = this.#options;
     switch (effect.type) {
       case "recovery.settle":
-        return this.#options.settle(() => this.#send({ type: "WRITES_SETTLED" }));
+        yield* settle();
+        return { type: "WRITES_SETTLED" };
       case "recovery.list":
-        return this.#list();
-      case "recovery.inspectSnapshot":
-        return inspectSnapshot(this.#options.disk, this.#snapshot(effect.file), (v) => this.#inspected(effect.file, v));
+        return yield* this.#list();
+      case "recovery.inspectSnapshot": {
+        const verdict = yield* inspectSnapshot(disk, this.#snapshot(effect.file));
+        return verdict.type === "whole" ? { type: "SNAPSHOT_WHOLE" } : this.#skip(effect.file, verdict.reason);
+      }
       case "recovery.loadSnapshot":
-        return this.#load(effect.file);
+        return yield* this.#load(this.#snapshot(effect.file));
       case "recovery.probeLogs":
-        return this.#probe();
+        return yield* this.#probe();
       case "recovery.startEmpty":
-        this.#options.database.clear();
-        this.#options.database.lastProcessedZxid = effect.zxid;
-        return;
+        database.clear();
+        database.lastProcessedZxid = effect.zxid;
+        return null;
       case "recovery.replay":
-        return this.#replay();
+        return yield* this.#replay();
       case "recovery.cut":
-        return this.#cut(effect.cut);
+        yield* this.#cut(effect.cut);
+        return { type: "CUT_MADE" };
       case "recovery.createSnapshot":
-        return this.#createSnapshot();
+        yield* writeSnapshot({ ...config, disk, database, environment });
+        return { type: "SNAPSHOT_CREATED" };
       case "recovery.readEpochs":
-        return this.#readEpochs();
+        return yield* this.#readEpochs();
       case "recovery.writeEpoch":
-        return this.#writeEpoch(effect.kind, effect.epoch);
+        return yield* this.#writeEpoch(effect.kind, effect.epoch);
       case "recovery.revokeVote":
-        return this.#revokeVote([...this.#snapFiles].filter((name) => isLeftover(name) && name.startsWith("snapshot")));
+        return yield* this.#revokeVote();
       case "recovery.setAside":
-        return this.#setAside();
+        return yield* this.#setAside();
       case "recovery.recovered":
-        return this.#recovered(effect);
+        yield* this.#recovered(effect);
+        return null;
       case "recovery.failed":
-        return this.#options.failed(effect.failure);
-      default:
-        effect satisfies never;
+        failed(effect.failure);
+        return null;
     }
   }
 
-  readonly #diskFailed = (failure: StorageFailure): void => this.#send({ type: "DISK_FAILED", failure });
-  readonly #refused = (failure: StorageFailure): void => this.#send({ type: "DATA_REFUSED", failure });
-
-  #list(): void {
-    const { disk } = this.#options;
-    disk.list("snap", (snapFailure, snapFiles) => {
-      if (snapFailure !== null) return this.#diskFailed(snapFailure);
-      disk.list("log", (logFailure, logFiles) => {
-        if (logFailure !== null) return this.#diskFailed(logFailure);
-        disk.list("data", (dataFailure, dataFiles) => {
-          if (dataFailure !== null) return this.#diskFailed(dataFailure);
-          this.#listed(snapFiles, logFiles, dataFiles);
-        });
-      });
-    });
-  }
-
-  #listed(snapFiles: readonly StoredFile[], logFiles: readonly StoredFile[], dataFiles: readonly StoredFile[]): void {
+  *#list(): Job<RecoveryEvent> {
+    const { disk, mark } = this.#options;
+    const snapFiles = yield* list(disk, "snap");
+    const logFiles = yield* list(disk, "log");
+    const dataFiles = yield* list(disk, "data");
     const snapshots = snapshotsOf(snapFiles);
     this.#logs = logsOf(logFiles);
     this.#snapFiles = new Set(snapFiles.map((file) => file.name));
     const stray = this.#options.config.separateLogDir ? strayFile(snapFiles, logFiles) : null;
     if (stray !== null) {
       const message = `${stray} is in the wrong directory: dataDir holds snapshots, dataLogDir holds logs.`;
-      return this.#refused({ code: "MISPLACED_FILE", message, file: stray, offset: 0 });
+      throw new DamageError({ code: "MISPLACED_FILE", message, file: stray, offset: 0 });
     }
     const { limit, keep } = { limit: this.#truncateTo, keep: this.#truncateTo ?? Number.POSITIVE_INFINITY };
     this.#snapshots = snapshots.filter((file) => file.zxid <= keep).slice(0, MAX_SNAPSHOTS);
@@ -186,13 +181,8 @@ export class Recovery {
     const names = this.#snapshots.map((file) => file.name);
     const marks = snapFiles.filter(({ name }) => name === COMMIT_MARK_FILE);
     this.#history = [...placed("log", this.#logs), ...placed("snap", [...snapshots, ...marks])];
-    const listed = (): void =>
-      this.#send({ type: "LISTED", snapshots: names, hasLogs: this.#logs.length > 0, initialize });
-    if (!this.#options.config.epochFiles) return listed();
-    this.#options.mark.read(this.#snapFiles, (committed) => {
-      this.#committed = committed;
-      listed();
-    });
+    if (marks.length > 0) yield* mark.load();
+    return { type: "LISTED", snapshots: names, hasLogs: this.#logs.length > 0, initialize };
   }
 
   #snapshot(name: string): SnapshotFile {
@@ -201,165 +191,112 @@ export class Recovery {
     return file;
   }
 
-  #inspected(file: string, verdict: SnapshotVerdict): void {
-    if (verdict.type === "failed") this.#diskFailed(verdict.failure);
-    else if (verdict.type === "unusable") this.#skip(file, verdict.reason);
-    else this.#send({ type: "SNAPSHOT_WHOLE" });
-  }
-
-  #skip(file: string, reason: string): void {
+  #skip(file: string, reason: string): RecoveryEvent {
     const message = `snap/${file} is not a usable snapshot: ${reason}. The next older one is tried.`;
     this.#options.report({ level: "warn", message, data: { code: "SNAPSHOT_SKIPPED", file: `snap/${file}` } });
-    this.#send({ type: "SNAPSHOT_UNUSABLE" });
+    return { type: "SNAPSHOT_UNUSABLE" };
   }
 
-  #load(name: string): void {
+  *#load(file: SnapshotFile): Job<RecoveryEvent> {
     const { database, disk } = this.#options;
-    const file = this.#snapshot(name);
-    loadSnapshot(disk, file, database, (verdict) => {
-      if (verdict.type === "failed") return this.#diskFailed(verdict.failure);
-      if (verdict.type === "unusable") return this.#skip(name, verdict.reason);
-      const { digest } = verdict;
-      if (this.#truncateTo !== null && digest !== null && digest.zxid > this.#truncateTo) {
-        // The snapshot was written while those txns were applied and may contain parts of them, which replay cannot
-        // undo.
-        this.#leftovers = [removeSnapshot(file), ...this.#leftovers];
-        return this.#skip(name, `it contains changes up to ${formatZxid(digest.zxid)}, which must be discarded`);
-      }
-      database.lastProcessedZxid = file.zxid;
-      this.#digest = digest;
-      this.#send({ type: "SNAPSHOT_LOADED" });
-    });
+    const verdict = yield* loadSnapshot(disk, file, database);
+    if (verdict.type === "unusable") return this.#skip(file.name, verdict.reason);
+    const { digest } = verdict;
+    if (this.#truncateTo !== null && digest !== null && digest.zxid > this.#truncateTo) {
+      // The snapshot was written while those txns were applied and may contain parts of them, which replay cannot undo.
+      this.#leftovers = [removeSnapshot(file), ...this.#leftovers];
+      return this.#skip(file.name, `it contains changes up to ${formatZxid(digest.zxid)}, which must be discarded`);
+    }
+    database.lastProcessedZxid = file.zxid;
+    const ends = this.#snapFiles.has(EPOCH_ENDS_FILE) ? yield* readEpochEnds(disk, this.#snapshots) : null;
+    if (ends !== null) database.lineage.inherit(ends, file.zxid);
+    this.#digest = digest;
+    return { type: "SNAPSHOT_LOADED" };
   }
 
   /** Checks whether logs without a snapshot contain any txn, by reading up to the first complete record. */
-  #probe(): void {
-    new LogWalk(this.#options.disk, this.#logs, {
-      record: (_scanner, file) => {
-        this.#send({ type: "LOGS_HOLD_TXNS", file: `log/${file.name}` });
-        return "stop";
-      },
-      fileEnded: (_end, next) => next(),
-      done: () => this.#send({ type: "LOGS_EMPTY" }),
-      failed: this.#diskFailed,
-    }).start();
+  *#probe(): Job<RecoveryEvent> {
+    for (const file of this.#logs) {
+      const log = new LogCursor(this.#options.disk, file);
+      while (yield* log.read()) if (log.next()) return { type: "LOGS_HOLD_TXNS", file: `log/${file.name}` };
+    }
+    return { type: "LOGS_EMPTY" };
   }
 
-  #replay(): void {
-    const { disk, database, replayed, report, config } = this.#options;
-    const committed = config.appliesOnlyCommitted && this.#truncateTo === null ? this.#committed : null;
-    new LogReplay({
-      disk,
-      database,
+  *#replay(): Job<RecoveryEvent> {
+    const { disk, database, mark, replayed, report, config } = this.#options;
+    const limit = this.#truncateTo;
+    const upTo = config.appliesOnlyCommitted && limit === null ? mark.zxid : null;
+    let txns = 0;
+    const { lastZxid, cuts, beyond, torn } = yield* new LogReplay({
+      ...{ disk, database, report, limit },
       logs: this.#logs,
-      limit: this.#truncateTo,
+      mark: mark.zxid,
       unusable: this.#snapshots.filter(({ zxid }) => zxid > database.lastProcessedZxid),
       digest: this.#digest,
-      committed: config.digestEnabled ? committed : null,
-      ...(this.#mayRepair && {
-        hasServedSince: this.#truncateTo === null && this.#committed > database.lastProcessedZxid,
-      }),
+      committed: config.digestEnabled ? upTo : null,
       replayed: (txn, entry) => {
-        this.#replayedCount += 1;
+        txns += 1;
         replayed(txn, entry);
       },
-      report,
-      done: (lastZxid, cuts, beyond) => {
-        if (committed !== null) this.#commits = { upTo: committed, beyond };
-        this.#replayed(lastZxid, cuts);
-      },
-      refused: this.#refused,
-      failed: this.#diskFailed,
-    }).start();
-  }
-
-  #replayed(lastZxid: Zxid, cuts: readonly Cut[]): void {
-    const { database, report } = this.#options;
-    const data = { code: "REPLAYED", txns: this.#replayedCount, lastZxid: formatZxid(lastZxid) };
+    }).run();
+    if (upTo !== null) this.#commits = { upTo, beyond };
+    this.#torn = torn;
+    const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
     if (lastZxid !== NO_ZXID) report({ level: "info", message: "Snapshot and log are loaded.", data });
-    const isWhole = database.lastProcessedZxid === lastZxid || this.#commits?.beyond.at(-1)?.zxid === lastZxid;
+    const isWhole = (beyond.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
     assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
     // Without fsync, a power failure shortens the logs of all servers.
-    const committed = this.#options.config.forceSync && this.#truncateTo === null ? this.#committed : NO_ZXID;
-    this.#send({ type: "REPLAYED", lastZxid, committed, cuts: [...this.#leftovers, ...cuts] });
+    const committed = config.forceSync && mark.zxid <= (limit ?? mark.zxid) ? mark.zxid : NO_ZXID;
+    return { type: "REPLAYED", lastZxid, committed, cuts: [...this.#leftovers, ...cuts] };
   }
 
-  /** `unfinished`: snapshots of an earlier attempt, which may have filled the disk. */
-  #revokeVote([unfinished, ...rest]: readonly string[]): void {
+  *#revokeVote(): Job<RecoveryEvent> {
     const { config, disk } = this.#options;
-    if (unfinished !== undefined)
-      return disk.remove("snap", unfinished, (failure) =>
-        failure === null ? this.#revokeVote(rest) : this.#diskFailed(failure),
-      );
+    // Unfinished snapshots of an earlier attempt may have filled the disk.
+    for (const name of this.#snapFiles)
+      if (isLeftover(name) && name.startsWith("snapshot")) yield* remove(disk, "snap", name);
     // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
     this.#note = config.logsTxns ? REPAIR_NOTE : null;
     this.#keptEpochs.add("currentEpoch");
-    this.#writeEpoch("currentEpoch", NO_EPOCH);
+    return yield* this.#writeEpoch("currentEpoch", NO_EPOCH);
   }
 
-  #setAside(): void {
+  *#setAside(): Job<RecoveryEvent> {
     const { disk, mark, report } = this.#options;
     mark.forget();
-    setAside(disk, this.#history, this.#asidePrefix, (failure) => {
-      if (failure !== null) return this.#diskFailed(failure);
-      const message = "The damaged history is set aside. This server gets its leader's, and then votes again.";
-      const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
-      report({ level: "warn", message, data });
-      this.#send({ type: "FILES_SET_ASIDE" });
-    });
+    yield* setAside(disk, this.#history, this.#asidePrefix);
+    const message = "The damaged history is set aside. This server gets its leader's, and then votes again.";
+    const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
+    report({ level: "warn", message, data });
+    return { type: "FILES_SET_ASIDE" };
   }
 
-  #cut(cut: Cut): void {
-    const { disk } = this.#options;
-    const done = (failure: StorageFailure | null): void => {
-      if (failure !== null) this.#diskFailed(failure);
-      else this.#send({ type: "CUT_MADE" });
-    };
-    switch (cut.kind) {
-      case "removeSnapshot":
-      case "removeLeftover":
-        return disk.remove("snap", cut.file, done);
-      case "removeLog":
-        return disk.remove("log", cut.file, done);
-      case "removeMarker":
-        return disk.remove("data", cut.file, done);
-      case "truncateLog":
-        return disk.truncate("log", cut.file, cut.length, (failure) => {
-          if (failure === null || this.#truncateTo !== null || !NOT_WRITABLE.has(failure.code)) return done(failure);
-          // After the last txn there is only padding or an unacknowledged partial write, which the next start ignores
-          // again.
-          const message = `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; new txns go to another file.`;
-          this.#options.report({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
-          done(null);
-        });
-    }
+  *#cut(cut: Cut): Job {
+    const { disk, mark, report } = this.#options;
+    if (this.#truncateTo !== null) yield* mark.lowerTo(this.#truncateTo);
+    // The copy is a precaution, so a full disk does not stop the start.
+    if (this.#torn !== null)
+      yield* failureOf(write(disk, "log", this.#torn.name, 0, [this.#torn.bytes], { sync: true }));
+    this.#torn = null;
+    if (cut.kind !== "truncateLog") return yield* remove(disk, AREA_OF[cut.kind], cut.file);
+    const failure = yield* failureOf(truncate(disk, "log", cut.file, cut.length));
+    if (failure === null) return;
+    if (this.#truncateTo !== null || !NOT_WRITABLE.has(failure.code)) throw new StorageError(failure);
+    // After the last txn there is only padding or an unacknowledged partial write, which the next start ignores again.
+    const message = `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; new txns go to another file.`;
+    report({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
   }
 
-  #createSnapshot(): void {
-    const { disk, database, environment, config } = this.#options;
-    new SnapshotWriter({
-      disk,
-      database,
-      environment,
-      compression: config.compression,
-      digestEnabled: config.digestEnabled,
-      whenLogDurable: (callback) => callback(),
-      done: () => this.#send({ type: "SNAPSHOT_CREATED" }),
-      failed: this.#diskFailed,
-      overtaken: () => assert(false, "Nobody else touches the database during recovery."),
-    }).start();
-  }
-
-  #writeEpoch(kind: EpochKind, epoch: Epoch): void {
+  *#writeEpoch(kind: EpochKind, epoch: Epoch): Job<RecoveryEvent> {
     const { disk, epochs } = this.#options;
-    const kept = filesOf(kind).find((file) => this.#keptEpochs.delete(file));
-    const content = kept === undefined ? undefined : epochs.contentOf(kept);
-    if (content !== undefined)
-      return disk.write("snap", this.#asidePrefix + kept, 0, [content], { sync: true, patient: true }, (failure) =>
-        failure === null ? this.#writeEpoch(kind, epoch) : this.#diskFailed(failure),
-      );
-    const note = kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null;
-    epochs.write(kind, epoch, note, () => this.#send({ type: "EPOCH_WRITTEN" }), this.#diskFailed);
+    for (const file of filesOf(kind)) {
+      const content = this.#keptEpochs.delete(file) ? epochs.contentOf(file) : undefined;
+      if (content !== undefined)
+        yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], { sync: true, patient: true });
+    }
+    yield* epochs.store(kind, epoch, kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null);
+    return { type: "EPOCH_WRITTEN" };
   }
 
   /** A history without epochs belongs to a standalone server, so no other server has acknowledged it. */
@@ -372,63 +309,55 @@ export class Recovery {
   }
 
   /** A standalone server ignores the epochs from an earlier ensemble, but not the note beside them. */
-  #recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): void {
+  *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
     const { epochs, config, recovered } = this.#options;
     if (end.damage !== null) this.#tellDamage(end.damage);
     if (config.epochFiles) return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
-    epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch"), (_failure, _epoch, note) =>
-      recovered(end, note, null),
-    );
+    yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
+    recovered(end, epochs.note, null);
   }
 
   #tellDamage({ code, message, file, offset }: StorageFailure): void {
-    const had = this.#committed === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(this.#committed)}.`;
+    const { zxid } = this.#options.mark;
+    const had = zxid === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(zxid)}.`;
     const plan =
-      "This server has no vote and serves nobody until it has been repaired. That needs a quorum of other servers that are intact; until then its snapshots and logs stay as they are.";
+      "This server has no vote and serves nobody until it has been repaired. That needs a quorum of other servers that are intact; until then its snapshots and logs stay as they are. If there is no such quorum, see `zoetrope salvage`.";
     const data = { code: "DAMAGED", cause: code, file, offset };
     this.#options.report({ level: "error", message: `${message}${had} ${plan}`, data });
   }
 
-  #readEpochs(): void {
-    this.#readEpoch("currentEpoch", (unreadable, currentEpoch, note) => {
-      this.#note = note;
-      const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";
-      this.#readPromise((acceptedEpoch, acceptedCopy) =>
-        // If it holds no number, the write was interrupted, so this epoch was never promised to anybody.
-        this.#readEpoch(UNFINISHED_EPOCH, (_unreadable, unfinishedEpoch) => {
-          const epochs = { currentEpoch, acceptedEpoch, acceptedCopy, unfinishedEpoch, origin } as const;
-          this.#send({ type: "EPOCHS_READ", epochs, unreadable });
-        }),
-      );
-    });
-  }
-
-  #readPromise(done: (acceptedEpoch: Epoch | null, copy: Epoch | null) => void): void {
-    // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
-    const known = (epoch: Epoch | null): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
-    this.#readEpoch("acceptedEpoch", (firstUnreadable, first) =>
-      this.#readEpoch(ACCEPTED_COPY, (copyUnreadable, copy) => {
-        const unreadable = firstUnreadable ?? copyUnreadable;
-        if (unreadable !== null && first === null && copy === null) return this.#refused(unreadable);
-        if (unreadable !== null) {
-          const message = `${unreadable.message} It is written again from its twin.`;
-          this.#options.report({ level: "warn", message, data: { code: "EPOCH_RESTORED", file: unreadable.file } });
-        }
-        done(known(first), known(copy));
-      }),
-    );
-  }
-
-  /** `done` gets a failure only for a file that holds no number. */
-  #readEpoch(file: string, done: EpochRead): void {
-    const { epochs } = this.#options;
-    const read: EpochRead = (failure, epoch, note) => {
-      if (failure !== null && failure.code !== "BAD_EPOCH_FILE") return this.#diskFailed(failure);
-      if (failure !== null) this.#keptEpochs.add(file);
-      done(failure, epoch, note);
+  *#readEpochs(): Job<RecoveryEvent> {
+    const { epoch: currentEpoch, note, unreadable } = yield* this.#readEpoch("currentEpoch");
+    this.#note = note;
+    const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";
+    const promise = yield* this.#readPromise();
+    // If it holds no number, the write was interrupted, so this epoch was never promised to anybody.
+    const unfinished = yield* this.#options.epochs.read(UNFINISHED_EPOCH, this.#snapFiles.has(UNFINISHED_EPOCH));
+    return {
+      type: "EPOCHS_READ",
+      epochs: { currentEpoch, ...promise, unfinishedEpoch: unfinished.epoch, origin },
+      unreadable,
     };
-    if (file === UNFINISHED_EPOCH) epochs.read(file, this.#snapFiles.has(file), read);
-    else epochs.readDurable(file, this.#snapFiles.has(file), read);
+  }
+
+  *#readPromise(): Job<Record<"acceptedEpoch" | "acceptedCopy", Epoch | null>> {
+    const first = yield* this.#readEpoch("acceptedEpoch");
+    const copy = yield* this.#readEpoch(ACCEPTED_COPY);
+    const unreadable = first.unreadable ?? copy.unreadable;
+    if (unreadable !== null && first.epoch === null && copy.epoch === null) throw new DamageError(unreadable);
+    if (unreadable !== null) {
+      const message = `${unreadable.message} It is written again from its twin.`;
+      this.#options.report({ level: "warn", message, data: { code: "EPOCH_RESTORED", file: unreadable.file } });
+    }
+    // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
+    const known = ({ epoch }: EpochRead): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
+    return { acceptedEpoch: known(first), acceptedCopy: known(copy) };
+  }
+
+  *#readEpoch(file: string): Job<EpochRead> {
+    const found = yield* this.#options.epochs.readDurable(file, this.#snapFiles.has(file));
+    if (found.unreadable !== null) this.#keptEpochs.add(file);
+    return found;
   }
 }
 

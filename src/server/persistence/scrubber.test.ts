@@ -27,7 +27,7 @@ class Run {
     if (random.chance(0.1) && this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
     if (random.chance(0.01)) storage.snapshot("count");
     if (random.chance(0.02)) storage.snapshotIfDue();
-    if (random.chance(0.05)) storage.resumeSnapshot();
+    if (random.chance(0.05)) server.resumeSnapshot();
     if (random.chance(0.01)) storage.purge();
     storage.scrub();
     for (let steps = random.below(4); steps > 0; steps--) disk.step();

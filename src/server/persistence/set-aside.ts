@@ -1,6 +1,7 @@
 /** Renames files so that no recovery, purge or Apache ZooKeeper uses them. Only an operator deletes them. */
 import type { DiskArea } from "../../common/io/disk-io.ts";
-import type { DiskClient, Done } from "./disk-client.ts";
+import type { DiskClient } from "./disk-client.ts";
+import { type Job, rename } from "./job.ts";
 
 export interface PlacedFile {
   readonly area: DiskArea;
@@ -15,20 +16,6 @@ export function asidePrefix(wallMs: number): string {
   return `damaged-${new Date(wallMs).toISOString().replace(/[-:]/g, "")}-`;
 }
 
-/** One file after the other, for as long as `goesOn` says so. */
-export function setAside(
-  disk: DiskClient,
-  files: readonly PlacedFile[],
-  prefix: string,
-  done: Done,
-  goesOn = (): boolean => true,
-): void {
-  const next = (index: number): void => {
-    const file = files[index];
-    if (file === undefined || !goesOn()) return done(null);
-    disk.rename(file.area, file.name, prefix + file.name, (failure) =>
-      failure === null ? next(index + 1) : done(failure),
-    );
-  };
-  next(0);
+export function* setAside(disk: DiskClient, files: readonly PlacedFile[], prefix: string): Job {
+  for (const { area, name } of files) yield* rename(disk, area, name, prefix + name);
 }

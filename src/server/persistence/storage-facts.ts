@@ -161,8 +161,7 @@ export type LogReadingEnd = "complete" | "missing" | "gap" | "tooLarge" | "faile
 /** Receives the entries of the log, oldest first. */
 export interface LogVisitor {
   /**
-   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to pause until `resume`
-   * (after the very first entry, one more may follow before the pause).
+   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to pause until `resume`.
    */
   entry(zxid: Zxid, entry: Buffer): boolean;
   end(outcome: LogReadingEnd): void;

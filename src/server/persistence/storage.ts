@@ -6,8 +6,16 @@
  * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
  */
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
+import {
+  MOST_REPAIRS,
+  type StorageEffect,
+  type StorageEvent,
+  type StorageJob,
+  storageMachine,
+} from "../../../spec/storage/storage.machine.ts";
 import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
+import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
@@ -16,20 +24,24 @@ import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Database } from "../tree/database.ts";
 import { CommitMark } from "./commit-mark.ts";
 import { DiskClient } from "./disk-client.ts";
+import { writeEpochEnds } from "./epoch-ends.ts";
 import { EpochFiles } from "./epoch-files.ts";
+import { type Job, run, type StorageError, until } from "./job.ts";
 import { cutLogAfter } from "./log/log-cut.ts";
 import { RECORD_OVERHEAD_BYTES } from "./log/log-format.ts";
-import { LogReader } from "./log/log-reader.ts";
+import { type LogReaderOptions, readLog } from "./log/log-reader.ts";
 import { LogWriter } from "./log/log-writer.ts";
-import { Purge } from "./purge.ts";
-import { Recovery } from "./recovery.ts";
+import { purge } from "./purge.ts";
+import { Recovery, type RecoveryOptions } from "./recovery.ts";
 import { Scrubber } from "./scrubber.ts";
 import { SnapshotSchedule, type Turn } from "./snapshot/snapshot-schedule.ts";
-import { SnapshotWriter } from "./snapshot/snapshot-writer.ts";
+import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 import {
   DEFAULT_SNAP_COUNT,
   type EpochKind,
+  type LoggedTxn,
   type LogReading,
+  type LogReadingEnd,
   type LogVisitor,
   type RareFact,
   REPAIR_NOTE,
@@ -85,32 +97,19 @@ export class Storage {
   readonly #epochs: EpochFiles;
   readonly #mark: CommitMark;
   #committed = NO_ZXID;
-  /** Why the files must not be used; null once they have been set aside. */
-  #damage: StorageFailure | null = null;
-  /** null until the server serves for the first time. */
-  #scrubber: Scrubber | null = null;
-  readonly #readers = new Set<LogReader>();
+  readonly #chart: ChartRunner<typeof storageMachine, StorageEffect>;
+  readonly #scrubber: Scrubber;
+  readonly #schedule: SnapshotSchedule;
+  /** What cancels each running job. */
+  readonly #jobs = new Map<StorageJob, () => void>();
+  /** What makes each reading for a learner fail. */
+  readonly #readers = new Set<() => void>();
   /** The `awaitedWrite` when a reader was last cancelled. */
   #writeAtCancel: number | null = null;
-  #recovery: Recovery | null = null;
-  /** A recovery requested while another one is under way. Only the outcome of the last one is reported. */
-  #recoverAgain: { readonly truncateTo: Zxid | null } | null = null;
-  #replayedCount = 0;
-  #replayedBytes = 0;
-  #snapshot: SnapshotWriter | null = null;
-  readonly #schedule: SnapshotSchedule;
-  /** What the timer of a pause continues with. */
-  #nextSlice: (() => void) | null = null;
-  #purge: Purge | null = null;
-  /** A purge was requested or cancelled during a recovery and starts after it. */
-  #purgeWaits = false;
-  /** Recovery has finished, so txns may be appended. */
-  #ready = false;
-  /** Storage has failed or was closed. */
-  #over = false;
+  #snapshotFailure: StorageFailure | null = null;
 
   constructor(options: StorageOptions) {
-    const { config, environment, report } = options;
+    const { config, environment, report, database, counters, stepped } = options;
     this.#options = options;
     this.logsTxns = config.logsTxns;
     this.#tracer = options.tracer ?? null;
@@ -131,9 +130,26 @@ export class Storage {
       },
       failed: (failure) => this.#fail(failure),
     });
-    this.#mark = new CommitMark(this.disk);
+    this.#mark = new CommitMark(this.disk, !config.epochFiles);
     this.#epochs = new EpochFiles(this.disk, (failure) => this.#fail(failure));
-    this.#schedule = new SnapshotSchedule(config, environment, options.database, this.#log);
+    this.#schedule = new SnapshotSchedule(config, environment, database, this.#log);
+    this.#scrubber = new Scrubber({
+      ...{ database, environment, report, counters },
+      disk: this.disk,
+      log: this.#log,
+      verifyEpochs: (listed) => this.#epochs.verify(listed, (file) => this.#epochRestored(file)),
+      compression: config.compression,
+      writesSnapshot: () => this.#chart.matches("open.ready.snapshot.requested"),
+      takeSnapshot: () => this.snapshot("count"),
+    });
+    this.#chart = new ChartRunner<typeof storageMachine, StorageEffect>(storageMachine, {
+      name: "storage",
+      perform: (effect) => this.#perform(effect),
+      timer: () => assert(false, "The storage chart sets no timers."),
+      unexpected: (state, event) => assert(false, `Storage does not expect ${event} in ${state}.`),
+    });
+    if (stepped !== undefined)
+      this.#chart.onTransition = (from, event, to) => stepped("storage", from, event, to, this.#chart);
   }
 
   /**
@@ -141,22 +157,37 @@ export class Storage {
    * STORAGE_FAILED.
    */
   recover(): void {
-    this.#recover(null);
+    this.#send({ type: "RECOVER", truncateTo: null, setsAside: false });
   }
 
   /** The next recovery takes the files for damaged, because the tree in them differs from a quorum's after this txn. */
   distrust(zxid: Zxid): void {
-    this.#damage = treeDiffers(zxid);
+    const damage = treeDiffers(zxid);
+    this.#send({ type: "DISTRUSTED", damage });
+    if (!this.logsTxns || this.#hasEnded) return;
+    // No checksum would tell the next process that these files are wrong.
+    this.#epochs.write("currentEpoch", NO_EPOCH, REPAIR_NOTE, () => {
+      if ((this.#options.counters?.repairs ?? 0) < MOST_REPAIRS) return this.#fact({ type: "NOTE_WRITTEN" });
+      this.#fail({ ...damage, advice: `${MOST_REPAIRS} repairs have not helped. Check this machine's memory.` });
+    });
   }
 
   /** After a recovery that has found damage: revokes this server's vote and sets the files aside. Ends like `recover`. */
   repair(): void {
-    this.#recover(null, true);
+    this.#send({ type: "RECOVER", truncateTo: null, setsAside: true });
   }
 
   /** What is wrong with the history, until a leader's has been acknowledged; otherwise null. */
   get damage(): string | null {
-    return this.#damage?.message ?? (this.#isUnderRepair ? "Its damaged files are set aside." : null);
+    return this.#context?.damage?.message ?? (this.#isUnderRepair ? "Its damaged files are set aside." : null);
+  }
+
+  /** Lasting faults of the disk under which the server goes on, as sentences. */
+  get troubles(): string[] {
+    const found =
+      this.#snapshotFailure === null ? [] : [`Its last snapshot has failed: ${this.#snapshotFailure.message}.`];
+    if ((this.#context?.badRounds ?? 0) > MOST_REPAIRS) found.push("Its disk damages every new copy of its data.");
+    return found;
   }
 
   get #isUnderRepair(): boolean {
@@ -165,23 +196,14 @@ export class Storage {
 
   /** Verifies a little of the files. To be called every half tick while everything in the tree is committed. */
   scrub(): void {
-    if (this.#over || !this.logsTxns) return;
-    const { database, environment, report, counters = null, stepped, config } = this.#options;
-    this.#scrubber ??= new Scrubber({
-      ...{ database, environment, report, counters, stepped },
-      disk: this.disk,
-      log: this.#log,
-      verifyEpochs: (listed) => this.#epochs.verify(listed, (file) => this.#epochRestored(file)),
-      compression: config.compression,
-      writesSnapshot: () => this.#snapshot?.pauses === false,
-      takeSnapshot: () => this.snapshot("count"),
-    });
-    this.#scrubber.step();
+    if (!this.logsTxns || !this.#chart.matches("open.ready")) return;
+    if (!this.#chart.matches("open.ready.scrub.resting")) this.#scrubber.step();
+    else if (this.#scrubber.rest()) this.#send({ type: "RESTED" });
   }
 
   /** TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the disk. */
   truncate(zxid: Zxid): void {
-    this.#recover(zxid);
+    this.#send({ type: "RECOVER", truncateTo: zxid, setsAside: false });
   }
 
   /**
@@ -189,8 +211,7 @@ export class Storage {
    * zxid.
    */
   append(zxid: Zxid, entry: Buffer): void {
-    if (this.#over) return;
-    assert(this.#ready && this.#recovery === null, "Txns are logged only after recovery.");
+    if (!this.#chart.hasTag("takesTxns")) return assert(this.#hasEnded, "Txns are logged only after recovery.");
     if (this.#tracer !== null) this.#tracer.logged(zxid);
     if (this.logsTxns) this.#log.append(zxid, entry);
   }
@@ -199,7 +220,7 @@ export class Storage {
   flush(): void {
     if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
-    if (this.#committed === NO_ZXID || this.#over) return;
+    if (this.#committed <= this.#mark.zxid || !this.#chart.matches("open.ready")) return;
     const marked = Math.min(this.#committed, this.#log.durable) as Zxid;
     this.#mark.write(marked, marked === this.#log.lastAppended, this.#options.environment);
   }
@@ -214,9 +235,21 @@ export class Storage {
     return this.#log.durable;
   }
 
+  /** The last txn in the log that is known to be committed, also from before a restart; NO_ZXID if there is none. */
+  get committed(): Zxid {
+    // Without fsync, the others may lose a committed txn in a power failure, and the operator has accepted that.
+    if (!this.#options.config.forceSync) return NO_ZXID;
+    return Math.min(Math.max(this.#committed, this.#mark.zxid), this.#log.lastAppended) as Zxid;
+  }
+
+  /** About how many bytes wait in memory for this disk, of the txns that other servers have committed without it. */
+  get backlogBytes(): number {
+    return this.#log.unwrittenUpTo(this.#committed);
+  }
+
   /** Writes the epoch file atomically. EPOCH_WRITTEN reports that it is durable. */
   writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
-    if (this.#over) return;
+    if (this.#hasEnded) return;
     // currentEpoch says how recent the history on the disk is. That history does not change.
     if (kind === "currentEpoch" && !this.logsTxns) return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
     this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
@@ -224,7 +257,7 @@ export class Storage {
 
   /** Records that a quorum has everything up to this zxid. `flush` writes it, and nothing waits for that. */
   markCommitted(zxid: Zxid): void {
-    if (this.logsTxns && this.#options.config.epochFiles) this.#committed = zxid;
+    if (this.logsTxns) this.#committed = zxid;
   }
 
   /**
@@ -232,7 +265,7 @@ export class Storage {
    * after it: the next change of the configuration must not be found beside a note that does not know of this one.
    */
   writeNote(currentEpoch: Epoch, note: string | null): void {
-    if (this.#over || !this.logsTxns) return;
+    if (this.#hasEnded || !this.logsTxns) return;
     this.#log.hold();
     const kept = currentEpoch === NO_EPOCH && this.#isUnderRepair ? REPAIR_NOTE : note;
     this.#epochs.write("currentEpoch", currentEpoch, kept, () => {
@@ -247,13 +280,18 @@ export class Storage {
    * SNAPSHOT_TAKEN the disk may still hold the old history.
    */
   get isQuiet(): boolean {
-    return this.#recovery === null && this.#epochs.underWay === 0 && this.#log.durable >= this.#log.lastAppended;
+    return (
+      !this.#chart.matches("open.recovering") &&
+      this.#epochs.underWay === 0 &&
+      this.#log.durable >= this.#log.lastAppended
+    );
   }
 
   /** Null if no txn or epoch waits for the disk. Otherwise a number that stays the same until one of them is written. */
   get awaitedWrite(): number | null {
     const isWaiting =
-      this.#epochs.underWay > 0 || (this.#recovery === null && this.#log.durable < this.#log.lastAppended);
+      this.#epochs.underWay > 0 ||
+      (!this.#chart.matches("open.recovering") && this.#log.durable < this.#log.lastAppended);
     return isWaiting ? this.#log.durable + this.#epochs.written : null;
   }
 
@@ -264,53 +302,33 @@ export class Storage {
 
   /** Whether enough was logged since the last snapshot. */
   get snapshotDue(): boolean {
-    if (!this.#ready || !this.logsTxns || this.#snapshot !== null || this.#recovery !== null) return false;
-    return this.#schedule.isDue;
+    return this.logsTxns && this.#chart.matches("open.ready.snapshot.idle") && this.#schedule.isDue;
   }
 
-  /** Nobody waits for such a snapshot, so it pauses between its slices. */
   snapshotIfDue(): void {
-    if (!this.snapshotDue || this.#over) return;
-    this.#schedule.draw();
-    this.#log.snapshotBegins();
-    this.#startSnapshot("due");
-  }
-
-  resumeSnapshot(): void {
-    const next = this.#nextSlice;
-    this.#nextSlice = null;
-    if (!this.#over) next?.();
+    if (this.snapshotDue) this.#send({ type: "SNAPSHOT_DUE" });
   }
 
   /**
-   * Writes a fuzzy snapshot of the database in slices, and starts a new log file.
-   * - count: somebody waits for it, so it replaces one that pauses, and does nothing beside any other. If it fails, the
-   *   log just stays longer.
-   * - sync: the database came from a leader (SNAP) and replaces the history on disk. A running snapshot is abandoned,
-   *   txns in the log after the database's zxid are removed, and later appends are written after that.
+   * Writes a fuzzy snapshot of the database at full speed, and starts a new log file.
+   * - count: cancels a throttled snapshot; ignored if an unthrottled one is running, or if there is no history.
+   * - sync: the database came from a leader (SNAP) and replaces the history on disk. Txns in the log after the
+   *   database's zxid are removed, and later appends are written after that.
    */
   snapshot(reason: SnapshotReason): void {
-    if (this.#over) return;
-    const { database } = this.#options;
-    assert(this.#ready && this.#recovery === null, "Snapshots are taken only after recovery.");
-    assert(database.lastProcessedZxid >= ZERO_ZXID, "There is a history to take a snapshot of.");
-    if (!this.logsTxns) {
-      // A snapshot that is written while the tree changes is useless without the log.
-      if (reason === "sync") this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid: database.lastProcessedZxid });
-      return;
-    }
-    this.#schedule.draw();
-    if (reason === "sync") return this.#replaceHistory();
-    if (this.#snapshot?.pauses === false) return;
-    this.#abandonSnapshot(() => {});
-    this.#log.snapshotBegins();
-    this.#startSnapshot("count");
+    const zxid = this.#options.database.lastProcessedZxid;
+    if (reason === "count") {
+      if (this.logsTxns && zxid >= ZERO_ZXID && this.#chart.matches("open.ready"))
+        this.#send({ type: "SNAPSHOT_REQUESTED" });
+    } else if (this.logsTxns) this.#send({ type: "TREE_RECEIVED" });
+    // A snapshot that is written while the tree changes is useless without the log.
+    else this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
   }
 
   /** Gives up the running snapshot, if there is one. Another is due with the next txn. */
   postponeSnapshot(): void {
-    if (this.#snapshot === null) return;
-    this.#abandonSnapshot(() => {});
+    if (!this.#chart.hasTag("writesSnapshot")) return;
+    this.#send({ type: "SNAPSHOT_ENDED" });
     this.#schedule.dueWithNextTxn();
   }
 
@@ -321,24 +339,26 @@ export class Storage {
    * that is still under way: the disk may hang, and a learner can get the tree from memory instead.
    */
   readLog(from: Zxid, to: Zxid, visitor: LogVisitor, maxBytes = 0): LogReading {
-    const reader = new LogReader({
-      disk: this.disk,
-      from,
-      to,
-      maxBytes,
-      active: () => this.#log.active,
-      visitor,
-      closed: (closed) => this.#readers.delete(closed),
-    });
-    this.#readers.add(reader);
-    const mayHang = this.#writeAtCancel !== null && this.#writeAtCancel === this.awaitedWrite;
-    if (this.#over || this.#recovery !== null || mayHang) reader.fail();
-    else this.#log.whenDurable(to < this.#log.lastAppended ? to : this.#log.lastAppended, () => reader.start());
-    const cancel = (): void => {
-      if (this.#readers.has(reader)) this.#writeAtCancel = this.awaitedWrite;
-      reader.cancel();
+    let resume = (): void => {};
+    let stop = (): void => {};
+    const end = (outcome: LogReadingEnd): void => {
+      stop();
+      if (this.#readers.delete(fail)) visitor.end(outcome);
     };
-    return { resume: () => reader.resume(), cancel };
+    const fail = (): void => end("failed");
+    const take = ({ zxid, entry }: LoggedTxn): Job | null => {
+      if (visitor.entry(zxid, entry) && this.#readers.has(fail)) return null;
+      return until((resumed) => {
+        resume = resumed;
+      });
+    };
+    this.#readers.add(fail);
+    stop = run(this.#readLog({ disk: this.disk, from, to, maxBytes, active: () => this.#log.active, take }), end, fail);
+    const cancel = (): void => {
+      stop();
+      if (this.#readers.delete(fail)) this.#writeAtCancel = this.awaitedWrite;
+    };
+    return { resume: () => resume(), cancel };
   }
 
   /**
@@ -346,99 +366,186 @@ export class Storage {
    * oldest of these.
    */
   purge(): void {
-    if (this.#over || this.#purge !== null) return;
-    this.#purgeWaits = !this.#ready || this.#recovery !== null || this.#damage !== null;
-    if (this.#purgeWaits) return;
-    const { config, report } = this.#options;
-    this.#purge = new Purge(this.disk, config.snapRetainCount, report, () => {
-      this.#purge = null;
-    });
-    this.#purge.start();
+    this.#send({ type: "PURGE_DUE" });
   }
 
   /** Writes the appended txns, then stops. */
   close(): void {
-    if (this.#over) return;
-    this.#settle(() => {
-      this.#over = true;
-      this.#log.stop();
-      this.disk.abandon();
-    });
+    this.#send({ type: "CLOSE" });
   }
 
-  #recover(truncateTo: Zxid | null, setsAside = false): void {
-    if (this.#over) return;
-    if (this.#recovery !== null) {
-      this.#recoverAgain = { truncateTo };
-      return;
+  // ---- the chart
+
+  get #hasEnded(): boolean {
+    return this.#chart.done || this.#chart.matches("closing");
+  }
+
+  get #context() {
+    return this.#chart.state === "" ? null : this.#chart.context;
+  }
+
+  /** The chart starts with the first event, which comes after the beginning of the server's trace. */
+  #send(event: StorageEvent): void {
+    if (this.#chart.state === "") this.#chart.start();
+    if (!this.#hasEnded) this.#chart.send(event);
+  }
+
+  #perform(effect: StorageEffect): void {
+    const { config, report } = this.#options;
+    switch (effect.type) {
+      case "recovery.start":
+        return this.#recover(effect.truncateTo, effect.setsAside);
+      case "history.replace":
+        // The cut is not cancelled: it holds the log, for which a recovery waits.
+        run(this.#cutLog(), () => this.#log.release(), this.#failed);
+        return this.#startSnapshot("sync", false);
+      case "snapshot.write":
+        this.#log.snapshotBegins();
+        return this.#startSnapshot("count", effect.isThrottled);
+      case "purge.start": {
+        const ended = (): void => this.#send({ type: "PURGE_ENDED" });
+        return void this.#jobs.set("purge", run(purge(this.disk, config.snapRetainCount, report), ended, ended));
+      }
+      case "scrub.verify":
+        return this.#startScrub(this.#scrubber.verify());
+      case "scrub.cover":
+        return this.#startScrub(this.#scrubber.cover(effect.damage));
+      case "scrub.setAside":
+        return this.#startScrub(this.#scrubber.setAside());
+      case "scrub.giveUp":
+        return this.#scrubber.report(effect.damage, `${MOST_REPAIRS} new snapshots have not helped. Replace the disk.`);
+      case "job.cancel":
+        return this.#jobs.get(effect.job)?.();
+      case "readers.fail":
+        for (const fail of [...this.#readers]) fail();
+        return;
+      case "writes.settle":
+        return void run(
+          this.#settle(),
+          () => this.#chart.done || this.#chart.send({ type: "WRITES_SETTLED" }),
+          this.#failed,
+        );
+      case "disk.abandon":
+        this.#log.stop();
+        return this.disk.abandon();
+      default:
+        effect satisfies never;
     }
+  }
+
+  // ---- the jobs
+
+  #recover(truncateTo: Zxid | null, setsAside: boolean): void {
     const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
-    this.#committed = NO_ZXID;
-    this.#replayedCount = 0;
-    this.#replayedBytes = 0;
     const sinceMs = environment.monotonicMs();
-    this.#recovery = new Recovery(
-      {
-        disk: this.disk,
-        database,
-        epochs: this.#epochs,
-        mark: this.#mark,
-        config,
-        environment,
-        report,
-        replayed: (txn, entry) => {
-          this.#replayedCount += 1;
-          this.#replayedBytes += entry.length + RECORD_OVERHEAD_BYTES;
-          replayed?.(txn, entry);
-        },
-        settle: (settled) => this.#settle(settled),
-        recovered: ({ lastZxid, currentEpoch, acceptedEpoch, damage }, note, commits) => {
-          counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
-          if (setsAside && counters !== undefined) counters.repairs++;
-          this.#damage = damage;
-          this.#recovered(lastZxid, {
-            type: "RECOVERED",
-            lastZxid,
-            currentEpoch,
-            acceptedEpoch,
-            truncatedTo: truncateTo,
-            ...(damage === null ? {} : { damaged: true }),
-            ...(note === null ? {} : { note }),
-            ...(commits === null ? {} : { commits }),
-          });
-        },
-        failed: (failure) => this.#fail(failure),
-        stepped,
+    this.#committed = NO_ZXID;
+    let [txns, bytes] = [0, 0];
+    const options: RecoveryOptions = {
+      ...{ database, config, environment, report, stepped },
+      disk: this.disk,
+      epochs: this.#epochs,
+      mark: this.#mark,
+      replayed: (txn, entry) => {
+        txns += 1;
+        bytes += entry.length + RECORD_OVERHEAD_BYTES;
+        replayed?.(txn, entry);
       },
-      { truncateTo, setsAside, mayRepair: mayRepair?.() ?? false, damage: this.#damage },
+      settle: () => this.#settle(),
+      recovered: ({ lastZxid, currentEpoch, acceptedEpoch, damage }, note, commits) => {
+        counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        if (setsAside && counters !== undefined) counters.repairs++;
+        // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
+        this.#log.start(lastZxid, txns, bytes);
+        this.#send({ type: "RECOVERY_ENDED", damage });
+        this.#fact({
+          type: "RECOVERED",
+          ...{ lastZxid, currentEpoch, acceptedEpoch, truncatedTo: truncateTo },
+          ...(damage === null ? {} : { damaged: true }),
+          ...(note === null ? {} : { note }),
+          ...(commits === null ? {} : { commits }),
+        });
+      },
+      failed: (failure) => this.#fail(failure),
+    };
+    const { damage } = this.#chart.context;
+    new Recovery(options, { truncateTo, setsAside, mayRepair: mayRepair?.() ?? false, damage }).start();
+  }
+
+  /** Waits until no write is under way or pending. Never ends after a failure. */
+  *#settle(): Job {
+    yield* this.#logDurable();
+    yield* until((quiet) => this.#epochs.whenQuiet(quiet));
+    yield* until((settled) => this.disk.whenSettled(() => this.#chart.done || settled()));
+  }
+
+  #logDurable(upTo = this.#log.lastAppended): Job {
+    return until((durable) => this.#log.whenDurable(upTo, durable));
+  }
+
+  *#readLog(options: LogReaderOptions): Job<LogReadingEnd> {
+    const mayHang = this.#writeAtCancel !== null && this.#writeAtCancel === this.awaitedWrite;
+    if (!this.#chart.matches("open.ready") || mayHang) return "failed";
+    yield* this.#logDurable(Math.min(options.to, this.#log.lastAppended) as Zxid);
+    return yield* readLog(options);
+  }
+
+  /** Makes the log end where the leader's tree does. */
+  *#cutLog(): Job {
+    const zxid = this.#options.database.lastProcessedZxid;
+    const isAhead = this.#log.lastAppended > zxid;
+    this.#committed = NO_ZXID;
+    this.#log.replaceHistory(zxid);
+    yield* until((settled) => this.disk.whenSettled(settled));
+    if (!isAhead || this.#chart.done) return;
+    const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
+    this.#options.report({ level: "warn", message: "The leader's history ends before this server's log.", data });
+    yield* this.#mark.lowerTo(zxid);
+    yield* cutLogAfter(this.disk, zxid);
+  }
+
+  #startSnapshot(reason: SnapshotReason, isThrottled: boolean): void {
+    const { database, environment, counters, config, pacing } = this.#options;
+    this.#schedule.draw();
+    let sinceMs = environment.monotonicMs();
+    const pause = (resume: () => void): void => {
+      const pauseMs = isThrottled && pacing !== undefined ? this.#schedule.pauseMs(pacing.turn()) : 0;
+      // Operators take a long snapshottime for a slow disk, so pauses do not count.
+      sinceMs += pauseMs;
+      if (pauseMs === 0) resume();
+      else pacing?.timers.set("snapshot", pauseMs, resume);
+    };
+    const job = writeSnapshot({
+      ...{ disk: this.disk, database, environment, compression: config.compression },
+      // The leader waits for it, and only for initLimit.
+      isUrgent: reason === "sync",
+      // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.
+      digestEnabled: config.digestEnabled && reason !== "sync",
+      pause: () => until(pause),
+      logDurable: () => this.#logDurable(),
+    });
+    const ended = (zxid: Zxid | null): void => {
+      this.#send({ type: "SNAPSHOT_ENDED" });
+      if (zxid === null) return;
+      this.#snapshotFailure = null;
+      counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
+      this.#scrubber.snapshotTaken(zxid);
+      if (config.epochFiles) writeEpochEnds(this.disk, zxid, database.lineage.epochEnds);
+      this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
+    };
+    this.#jobs.set("snapshot", run(job, ended, reason === "sync" ? this.#failed : this.#snapshotFailed));
+  }
+
+  #startScrub(job: Job<StorageEvent>): void {
+    const failed = ({ failure: { code, message } }: StorageError): void => {
+      // A purge may remove a file before it is set aside.
+      if (code !== "ENOENT")
+        this.#options.report({ level: "warn", message: `The files are not verified: ${message}`, data: { code } });
+      this.#send({ type: "SCRUB_ENDED" });
+    };
+    this.#jobs.set(
+      "scrub",
+      run(job, (event) => this.#send(event), failed),
     );
-    this.#recovery.start();
-  }
-
-  #recovered(lastZxid: Zxid, fact: RareFact): void {
-    this.#recovery = null;
-    this.#ready = true;
-    // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
-    this.#log.start(lastZxid, this.#replayedCount, this.#replayedBytes);
-    const again = this.#recoverAgain;
-    this.#recoverAgain = null;
-    if (again !== null) this.#recover(again.truncateTo);
-    else this.#fact(fact);
-    if (this.#purgeWaits) this.purge();
-  }
-
-  /** Calls back when no write is under way or pending. */
-  #settle(settled: () => void): void {
-    if (this.#purge !== null) this.#purgeWaits = true;
-    this.#purge?.cancel();
-    for (const reader of [...this.#readers]) reader.fail();
-    const written = (): void => this.#log.whenDurable(this.#log.lastAppended, () => this.#epochs.whenQuiet(settled));
-    this.#stopScrubbing(() => this.#abandonSnapshot(written));
-  }
-
-  #stopScrubbing(stopped: () => void): void {
-    if (this.#scrubber === null) stopped();
-    else this.#scrubber.stop(stopped);
   }
 
   #epochRestored(file: string): void {
@@ -449,96 +556,28 @@ export class Storage {
     this.#fact({ type: "NOTE_WRITTEN" });
   }
 
-  /** Calls back when the running snapshot has been removed, at once if there is none. */
-  #abandonSnapshot(gone: () => void): void {
-    const snapshot = this.#snapshot;
-    this.#snapshot = null;
-    if (snapshot === null) gone();
-    else snapshot.abandon(gone);
-  }
-
-  #replaceHistory(): void {
-    const zxid = this.#options.database.lastProcessedZxid;
-    const beyond = this.#log.lastAppended > zxid;
-    this.#committed = NO_ZXID;
-    this.#stopScrubbing(() => {});
-    this.#log.replaceHistory(zxid, () => {
-      if (!beyond) return this.#log.release();
-      const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
-      this.#options.report({ level: "warn", message: "The leader's history ends before this server's log.", data });
-      this.#stopScrubbing(() =>
-        cutLogAfter({
-          disk: this.disk,
-          zxid,
-          done: () => this.#log.release(),
-          failed: (failure) => this.#fail(failure),
-        }),
-      );
-    });
-    this.#abandonSnapshot(() => this.#startSnapshot("sync"));
-  }
-
-  #startSnapshot(cause: SnapshotReason | "due"): void {
-    const { database, environment, counters, config, pacing } = this.#options;
-    const reason = cause === "sync" ? "sync" : "count";
-    let sinceMs = environment.monotonicMs();
-    const pause = (next: () => void): void => {
-      const pauseMs = pacing === undefined ? 0 : this.#schedule.pauseMs(pacing.turn());
-      if (pauseMs === 0) return next();
-      // Operators take a long snapshottime for a slow disk, so pauses do not count.
-      sinceMs += pauseMs;
-      this.#nextSlice = next;
-      pacing?.timers.set("snapshot", pauseMs, () => this.resumeSnapshot());
-    };
-    const snapshot = new SnapshotWriter({
-      disk: this.disk,
-      database,
-      environment,
-      compression: config.compression,
-      // The leader waits for it, and only for initLimit.
-      isUrgent: cause === "sync",
-      // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.
-      digestEnabled: config.digestEnabled && cause !== "sync",
-      pause: cause === "due" ? pause : undefined,
-      whenLogDurable: (callback) => this.#log.whenDurable(this.#log.lastAppended, callback),
-      done: (zxid) => {
-        this.#snapshot = null;
-        counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
-        this.#scrubber?.snapshotTaken(zxid);
-        this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
-      },
-      failed: (failure) => (cause === "sync" ? this.#fail(failure) : this.#snapshotFailed(failure)),
-      overtaken: () => this.#abandonSnapshot(() => {}),
-    });
-    this.#snapshot = snapshot;
-    snapshot.start();
-  }
-
   /** The server continues without this snapshot: the older ones and the log are still complete. */
-  #snapshotFailed(failure: StorageFailure): void {
+  readonly #snapshotFailed = ({ failure }: StorageError): void => {
     const message = `No snapshot was taken: ${failure.message}. The log is kept and continues to grow.`;
     this.#options.report({ level: "error", message, data: { ...failure } });
     if (this.#options.counters !== undefined) this.#options.counters.snapshotsFailed++;
-    this.#abandonSnapshot(() => {});
-  }
+    this.#snapshotFailure = failure;
+    this.#send({ type: "SNAPSHOT_ENDED" });
+  };
 
-  #fail({ advice, ...failure }: StorageFailure): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#recovery = null;
-    this.#snapshot = null;
-    this.#log.stop();
-    for (const reader of [...this.#readers]) reader.fail();
-    this.disk.abandon();
+  readonly #failed = ({ failure }: StorageError): void => this.#fail(failure);
+
+  #fail(failure: StorageFailure): void {
+    if (this.#chart.done) return;
+    this.#chart.send({ type: "FAILED" });
     this.#fact({
       type: "STORAGE_FAILED",
       ...failure,
-      message: advice === undefined ? failure.message : `${failure.message} ${advice}`,
     });
   }
 
   #fact(fact: RareFact): void {
-    if (this.#over && fact.type !== "STORAGE_FAILED") return;
+    if (this.#chart.done && fact.type !== "STORAGE_FAILED") return;
     if (this.#tracer !== null) traceFact(this.#tracer, fact);
     this.listener.fact(fact);
   }

@@ -47,15 +47,28 @@ const HOT: Readonly<Record<number, HotPacket>> = {
   [PacketType.REVALIDATE]: "REVALIDATE",
 };
 
+const WITH_TXNS: readonly number[] = [
+  PacketType.SNAP,
+  PacketType.PROPOSAL,
+  PacketType.INFORM,
+  PacketType.INFORMANDACTIVATE,
+];
+
 export class LeaderConnection {
   readonly link: PacketLink;
   readonly #options: LeaderConnectionOptions;
   #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
   #lost = false;
+  /** The first zxid after the leader's epoch. This server may lead that one, and must not have its zxids before. */
+  #nextEpochsZxid = Number.POSITIVE_INFINITY;
   /** The leader under the configuration of the last reconfig, as named by the present one. */
   designatedLeader: ServerId | null = null;
   /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
   recordsMoves = false;
+  /** Set if the leader says that it has none of this server's txns after this one. */
+  lastShared: Zxid | null = null;
+  /** What has come with SNAP; see Lineage. */
+  epochEnds: Buffer | null = null;
 
   constructor(link: PacketLink, options: LeaderConnectionOptions) {
     this.link = link;
@@ -134,6 +147,8 @@ export class LeaderConnection {
   packet(packet: QuorumPacket): void {
     const { traced } = this.link;
     if (traced !== null) traced.received(packetName(packet.type), packet.zxid);
+    if (packet.zxid >= this.#nextEpochsZxid && WITH_TXNS.includes(packet.type))
+      return this.lost(`the leader sent ${packetName(packet.type)} with a zxid of a later epoch`);
     const hot = HOT[packet.type];
     if (hot !== undefined) return this.#options.hot(hot, packet);
     if (packet.type === PacketType.INFORMANDACTIVATE) {
@@ -146,6 +161,7 @@ export class LeaderConnection {
         if (packet.data?.length === 8) this.designatedLeader = Number(packet.data.readBigInt64BE()) as ServerId;
         return this.#options.hot("COMMIT", packet);
       case PacketType.LEADERINFO:
+        this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(packet.zxid) + 1) * 2 ** 32);
         return this.#options.event({ type: "LEADERINFO", epoch: epochOf(packet.zxid) });
       case PacketType.DIFF:
         return this.#options.event({ type: "DIFF", zxid: packet.zxid });
@@ -153,6 +169,7 @@ export class LeaderConnection {
       case PacketType.SNAP: {
         const type = packet.type === PacketType.TRUNC ? "TRUNC" : "SNAP";
         if (packet.zxid < 0) return this.lost(`the leader sent ${type} with the zxid ${packet.zxid}`);
+        if (packet.data !== null && packet.data.length >= 8) this.#toldOfHistory(packet.data);
         return this.#options.event({ type, zxid: packet.zxid });
       }
       case PacketType.NEWLEADER:
@@ -164,6 +181,12 @@ export class LeaderConnection {
       default:
         this.lost(`the leader sent ${packetName(packet.type)}, which this server does not know`);
     }
+  }
+
+  #toldOfHistory(data: Buffer): void {
+    const lastShared = Number(data.readBigInt64BE()) as Zxid;
+    if (lastShared >= 0) this.lastShared = lastShared;
+    if (data.length > 8) this.epochEnds = Buffer.from(data.subarray(8));
   }
 
   /** @returns the bytes after the snapshot and its signature, or null if more data is needed */

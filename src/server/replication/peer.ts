@@ -3,6 +3,8 @@
  * no phase of its own: a role exists between the chart's effects that open and close it. Production and the model
  * checker use this same class, each with its own `RoleWorld`.
  */
+
+import { refusalToReplace } from "../../../spec/ensemble/committed-txns.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
@@ -95,7 +97,8 @@ export class Peer {
         if (fact.reason === "sync") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
         break;
       case "STORAGE_FAILED": {
-        const { code, message, file, offset } = fact;
+        const { code, file, offset, advice } = fact;
+        const message = advice === undefined ? fact.message : `${fact.message} ${advice}`;
         chart.send({ type: "STORAGE_FAILED", code, message: `${message} (${file}, byte ${offset})` });
         return;
       }
@@ -153,20 +156,20 @@ export class Peer {
       case "currentEpoch.write":
         return log.writeEpoch("currentEpoch", effect.epoch, membership.noteFor(roles.leader ? "leader" : "learner"));
       case "log.truncate":
-        if (membership.refusalToJoin !== null) return this.#keepHistory(membership.refusalToJoin);
+        if (this.#keepsHistory(effect.zxid)) return;
         world.report({ level: "warn", message: "truncating the log", data: { to: formatZxid(effect.zxid) } });
         state.committedLog.clear();
         // The new tree may not contain what clients have read, or the nodes they watch.
         clients.close();
         return log.truncate(effect.zxid);
       case "snapshot.receive":
-        if (membership.refusalToJoin !== null) return this.#keepHistory(membership.refusalToJoin);
+        if (this.#keepsHistory(effect.zxid)) return;
         state.committedLog.clear();
         // It is unknown which of the clients' writes are in the snapshot.
         clients.close();
         return learnerOf(roles).receiveSnapshot(effect.zxid);
       case "snapshot.take":
-        state.received(effect.zxid);
+        state.received(effect.zxid, learnerOf(roles).connection.epochEnds);
         world.treeReplaced();
         return log.snapshot("sync");
       case "election.start":
@@ -269,8 +272,20 @@ export class Peer {
     this.uncommitted = [];
   }
 
-  #keepHistory(message: string): void {
-    this.chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+  /** Stops the server if a TRUNC or SNAP with this zxid would destroy acknowledged writes. */
+  #keepsHistory(zxid: Zxid): boolean {
+    const { chart, world, roles } = this;
+    const { lastShared } = learnerOf(roles).connection;
+    const replacement = {
+      committed: world.log.committed,
+      zxid,
+      epoch: chart.context.newEpoch,
+      isObserver: chart.matches("observing"),
+      lastShared,
+    };
+    const message = world.membership.refusalToJoin ?? refusalToReplace(replacement);
+    if (message !== null) chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+    return message !== null;
   }
 
   #recovered({ lastZxid, acceptedEpoch, currentEpoch, truncatedTo, note, commits, damaged }: Recovered): void {

@@ -2,8 +2,8 @@
  * This server's copy of the replicated state. Every committed txn passes through it to the tree, the committed log and
  * the clients. The roles decide when a txn is committed.
  */
-import type { Comparison } from "../../../spec/suspicion/divergence.ts";
-import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
+import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
@@ -34,12 +34,14 @@ export interface RoleState {
   deliver(zxid: Zxid, entry: Buffer): void;
   /** False until an epoch is established: the tree may contain later txns too, and those that are applied may be lost. */
   exact(exact: boolean): void;
+  /** The last txn before `zxid` if this history is known to lack that one; otherwise `zxid`. */
+  lastUpTo(zxid: Zxid): Zxid;
   /** The tree as a stream for a learner. */
   slices(): SnapshotSlices;
   /** Prepares to receive a leader's stream; the tree is empty from now on. */
   receive(): SnapshotSink;
   /** The stream has ended: the tree is the leader's as of this txn. */
-  received(zxid: Zxid): void;
+  received(zxid: Zxid, epochEnds: Buffer | null): void;
 }
 
 export interface ReplicaOptions {
@@ -74,16 +76,11 @@ export class Replica implements RoleState {
   /** Received txns that wait for their commit, by the low bits of their zxids. */
   readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(DECODED_TXNS).fill(null);
   #digestMismatchTold = false;
-  readonly #hasDigest: boolean;
-  #since = NO_ZXID;
-  #agreed = NO_ZXID;
-  #dissent: Comparison["dissent"] = null;
   /** Called for a txn that changes the members of the ensemble. */
   reconfigured: (configuration: string) => void = () => {};
 
   constructor(options: ReplicaOptions) {
     this.database = options.database;
-    this.#hasDigest = options.database.digest !== null;
     this.committedLog = options.committedLog;
     this.#storage = options.storage;
     this.#service = options.service;
@@ -114,14 +111,17 @@ export class Replica implements RoleState {
 
   exact(exact: boolean): void {
     this.database.exact = exact;
-    this.#since = NO_ZXID;
-    this.#agreed = NO_ZXID;
-    this.#dissent = null;
+    this.database.lineage.roleChanges();
+    if (!exact) this.#decoded.fill(null);
   }
 
-  /** How the tree compares with the digests in the txns of this role. */
-  get comparison(): Comparison {
-    return { since: this.#since, agreed: this.#agreed, dissent: this.#dissent };
+  /** How the tree compares with the digests in its txns. */
+  get comparison(): OwnComparison {
+    return this.database.lineage.comparison;
+  }
+
+  lastUpTo(zxid: Zxid): Zxid {
+    return this.database.lineage.lastUpTo(Math.min(zxid, this.lastProcessed) as Zxid);
   }
 
   slices(): TreeSnapshotter {
@@ -132,7 +132,8 @@ export class Replica implements RoleState {
     return new TreeLoader(this.database);
   }
 
-  received(zxid: Zxid): void {
+  received(zxid: Zxid, epochEnds: Buffer | null): void {
+    if (epochEnds !== null) this.database.lineage.inherit(epochEnds, zxid);
     this.database.lastProcessedZxid = zxid;
   }
 
@@ -157,7 +158,7 @@ export class Replica implements RoleState {
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
     if (database.exact) this.#storage.markCommitted(txn.zxid);
-    if (database.exact && txn.digest !== null && this.#hasDigest) this.#compareDigest(txn);
+    if (txn.digest !== null && database.lineage.dissents) this.#reportMismatch(txn);
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
     if (!database.exact) this.#storage.postponeSnapshot();
@@ -165,15 +166,7 @@ export class Replica implements RoleState {
   }
 
   /** A mismatch alone is only reported, once: the leader may be the one that is wrong (spec/suspicion/divergence.ts). */
-  #compareDigest({ zxid, type, digest }: Txn): void {
-    if (this.#since === NO_ZXID) this.#since = zxid;
-    if (this.database.agreesWith(digest)) {
-      this.#agreed = zxid;
-      this.#dissent = null;
-      return;
-    }
-    const { hi, lo } = this.database.digest!;
-    this.#dissent ??= { zxid, digest: BigInt.asIntN(64, (BigInt(hi) << 32n) + BigInt(lo)) };
+  #reportMismatch({ zxid, type }: Txn): void {
     this.#counters.digestMismatches++;
     if (this.#digestMismatchTold) return;
     this.#digestMismatchTold = true;

@@ -97,6 +97,7 @@ export type RoleLog = Pick<
   | "append"
   | "flush"
   | "markCommitted"
+  | "committed"
   | "recover"
   | "distrust"
   | "repair"

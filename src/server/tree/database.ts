@@ -11,6 +11,7 @@ import { ApplyResult, DigestHistory } from "./apply-result.ts";
 import { DataTree } from "./data-tree.ts";
 import { DIGEST_VERSION, TreeDigest } from "./digest.ts";
 import { CONTAINER_OWNER, isValidTtl, ttlOwner } from "./ephemeral-owner.ts";
+import { Lineage } from "./lineage.ts";
 import { OwnedNodes } from "./owned-nodes.ts";
 import { Quotas } from "./quota.ts";
 import { NO_NODE, ROOT, type Znode } from "./store/znode-records.ts";
@@ -54,6 +55,7 @@ export class Database {
   sliceBytes = 2 ** 20;
   readonly #quotas: Quotas;
   readonly #digest: TreeDigest | null;
+  lineage = new Lineage();
   readonly #history = new DigestHistory();
   readonly #result: ApplyResult;
   /** Results of sub-txns, reused by the next multi. */
@@ -80,10 +82,14 @@ export class Database {
     const result = this.#result;
     if (body.type === OpCode.multi) this.#applyMulti(txn, body.txns, result);
     else this.#applyOne(txn, body, result);
+    if (txn.zxid > this.lastProcessedZxid + 1) this.lineage.epochBegins(this.lastProcessedZxid, txn.zxid);
     // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi or nothing of it.
     if (txn.zxid > this.lastProcessedZxid) this.lastProcessedZxid = txn.zxid;
     const digest = this.#digest;
     if (digest !== null && this.exact) this.#history.record(txn.zxid, digest.hi, digest.lo);
+    if (digest === null || txn.digest === null) return result;
+    if (this.agreesWith(txn.digest)) this.lineage.agrees(txn.zxid);
+    else this.lineage.differs(txn.zxid, this.exact ? digest : null);
     return result;
   }
 
@@ -220,6 +226,7 @@ export class Database {
     this.#quotas.reset();
     this.#digest?.clear();
     this.#history.clear();
+    this.lineage = new Lineage();
     this.sessions.clear();
     this.lastProcessedZxid = ZERO_ZXID;
   }

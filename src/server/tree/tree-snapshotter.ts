@@ -59,6 +59,8 @@ export function snapshotBytesOf({ approximateDataSize, nodeCount }: Database): n
 }
 
 export class TreeSnapshotter implements TreeCursor {
+  /** See Lineage. They are no part of the stream. */
+  readonly epochEnds: Buffer;
   /** The database's lastProcessedZxid when the snapshot started: replay continues after it. */
   readonly zxid: Zxid;
   readonly #store: ZnodeStore;
@@ -81,6 +83,7 @@ export class TreeSnapshotter implements TreeCursor {
   #used = 0;
 
   constructor(database: Database) {
+    this.epochEnds = database.lineage.epochEnds;
     this.zxid = database.lastProcessedZxid;
     this.#store = database.store;
     this.#sliceBytes = database.sliceBytes;

@@ -1,7 +1,8 @@
 /**
  * An in-memory disk that simulates failures of real ones. Effects on one file are performed in order, effects on
- * different files in any order, and only when `step` is called. After a crash, each file contains what was synced and a
- * random prefix of the later writes, of which the last may be torn at any byte. Files that were created but never
+ * different files in any order, and only when `step` is called. After a crash, each file contains what was synced, and either
+ * any subset of the sectors that were written later (Pillai et al., OSDI 2014), or a prefix of these writes that ends at any
+ * byte. Files that were created but never
  * synced may be missing.
  *
  * ```ts
@@ -12,6 +13,8 @@
  * disk.crash(); // then attach a new server
  * ```
  */
+
+import { deflateRawSync, gunzipSync } from "node:zlib";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import type { Random } from "../random.ts";
 import { PagedBytes } from "./paged-bytes.ts";
@@ -50,6 +53,8 @@ interface FakeFile {
 
 /** A kernel writes old changes back by itself, so a file that is never synced does not use ever more memory. */
 const MOST_UNSYNCED = 1000;
+const Z_SYNC_FLUSH = 2;
+const SECTOR_BYTES = 512;
 const AREAS = ["log", "snap", "data"] as const;
 
 export class FakeDisk {
@@ -146,9 +151,10 @@ export class FakeDisk {
     this.#areas[area].delete(name);
   }
 
-  /** Copies the files, without pending effects. */
-  clone(random: DiskChoices = this.#random): FakeDisk {
+  /** Copies the files, and on request the pending effects. */
+  clone(random: DiskChoices = this.#random, { withPending = false } = {}): FakeDisk {
     const copy = new FakeDisk({ random });
+    for (const [lane, queue] of withPending ? this.#lanes : []) copy.#lanes.set(lane, [...queue]);
     for (const area of AREAS) {
       for (const [name, file] of this.#areas[area]) {
         copy.#areas[area].set(name, { ...file, changes: [...file.changes] });
@@ -173,9 +179,20 @@ export class FakeDisk {
     if (fault === null && this.#misses(effect)) {
       return { type: "DISK_FAILED", id: effect.id, code: "ENOENT", message: "no such file" };
     }
+    if (fault === null && effect.type === "disk.read" && effect.gunzip) return this.#gunzip(effect);
     if (fault === null) return { type: "DISK_DONE", id: effect.id, ...this.#perform(effect) };
     if (fault.torn === true && effect.type === "disk.write") this.#perform(this.#torn(effect));
     return { type: "DISK_FAILED", id: effect.id, code: fault.code, message: `injected ${fault.code}` };
+  }
+
+  #gunzip({ id, area, file, offset, length }: Extract<DiskEffect, { type: "disk.read" }>): DiskInput {
+    try {
+      const bytes = gunzipSync(this.#fileFor(area, file).content.whole());
+      return { type: "DISK_DONE", id, bytes: bytes.subarray(offset, offset + length) };
+    } catch (error) {
+      const { code, message } = error as Error & { code: string };
+      return { type: "DISK_FAILED", id, code, message };
+    }
   }
 
   /** Whether the effect requires a file that does not exist. */
@@ -209,6 +226,8 @@ export class FakeDisk {
         const content = files.get(effect.file)?.content ?? PagedBytes.EMPTY;
         return { bytes: content.read(effect.offset, effect.length) };
       }
+      case "disk.deflate":
+        return { bytes: deflateRawSync(effect.bytes, { level: effect.level, finishFlush: Z_SYNC_FLUSH }) };
       case "disk.write":
         this.#write(effect);
         return {};
@@ -250,8 +269,31 @@ export class FakeDisk {
     return file;
   }
 
-  /** Keeps a random prefix of the unsynced changes. */
   #settle(file: FakeFile): void {
+    const isPrefix = file.changes.length === 0 || this.#random.chance(0.5);
+    file.content = isPrefix ? this.#withPrefix(file) : this.#withSomeSectors(file);
+    sync(file);
+  }
+
+  /** Each sector is as it was after any one of the unsynced changes, or before them all. */
+  #withSomeSectors({ durable, changes }: FakeFile): PagedBytes {
+    const lostShare = this.#random.chance(0.5) ? 0.5 : 0.1;
+    let [stored, cached] = [durable, durable];
+    for (const made of changes) {
+      cached = applied(cached, made);
+      if (made.type === "resize") stored = applied(stored, made);
+      else
+        for (
+          let at = made.offset - (made.offset % SECTOR_BYTES);
+          at < made.offset + made.bytes.length;
+          at += SECTOR_BYTES
+        )
+          if (!this.#random.chance(lostShare)) stored = stored.write(at, cached.read(at, SECTOR_BYTES));
+    }
+    return stored;
+  }
+
+  #withPrefix(file: FakeFile): PagedBytes {
     const kept = this.#random.below(file.changes.length + 1);
     let content = file.durable;
     for (const whole of file.changes.slice(0, kept)) content = applied(content, whole);
@@ -260,10 +302,7 @@ export class FakeDisk {
       const torn = next.bytes.subarray(0, this.#random.below(next.bytes.length));
       content = applied(content, { ...next, bytes: torn });
     }
-    file.content = content;
-    file.durable = content;
-    file.changes.length = 0;
-    file.named = true;
+    return content;
   }
 }
 

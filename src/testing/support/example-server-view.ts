@@ -78,6 +78,7 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     },
     mode: () => mode,
     authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
+    troubles: () => [],
     damage: () => null,
     suspicion: () => ({ isDiskStalled: false, doubtsLeader: false, isConstrained: false, withoutHistory: [] }),
     diskIsFull: () => false,

@@ -31,15 +31,15 @@ export interface TestTxn {
   readonly txn: Txn;
 }
 
-/** Creates /n<zxid in hex> with `bytes` bytes of data. */
-export function createTxn(zxid: number, bytes = 8): TestTxn {
+/** Creates /n<zxid in hex> with `bytes` bytes of data. With `parentCVersion`, it can be replayed over a fuzzy snapshot. */
+export function createTxn(zxid: number, bytes = 8, parentCVersion = -1): TestTxn {
   return testTxn(zxid, {
     type: OpCode.create,
     path: `/n${zxid.toString(16)}`,
     data: Buffer.alloc(bytes, zxid % 251),
     acl: OPEN,
     ephemeral: false,
-    parentCVersion: -1,
+    parentCVersion,
   });
 }
 
@@ -76,6 +76,7 @@ export class StorageHarness {
   msPerLook = 0;
   /** How often a snapshot has paused. Tests resume it. */
   pauses = 0;
+  readonly #timers = new Timers(() => this.pauses++);
   #nowMs = 0;
 
   constructor(disk: FakeDisk, config: Partial<StorageConfig> = {}, random: () => number = () => 0.5) {
@@ -100,7 +101,7 @@ export class StorageHarness {
         wallMs: () => BEGINNING_MS,
         random,
       },
-      pacing: { timers: new Timers(() => this.pauses++), turn: () => ({ index: 0, count: 1 }) },
+      pacing: { timers: this.#timers, turn: () => ({ index: 0, count: 1 }) },
       config: { ...SMALL_STORAGE, ...config },
     });
     disk.attach((input) => this.storage.disk.input(input));
@@ -137,6 +138,10 @@ export class StorageHarness {
     this.log(from, to, bytes);
     this.storage.flush();
     this.settle();
+  }
+
+  resumeSnapshot(): void {
+    this.#timers.fire("snapshot");
   }
 
   takeSnapshot(): void {

@@ -174,8 +174,9 @@ export class LearnerHandlerRig extends RecordingRig {
         role.synchronize();
         return null;
       case "SERVING":
-        if (role.primary !== null) role.close();
-        role.open(EPOCH);
+        // A leader opens once, but the chart takes this event at any time.
+        if (role.primary === null) role.open(EPOCH);
+        else role.handler(SOCKET)?.chart.send(event);
         return null;
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
@@ -220,7 +221,7 @@ export class LearnerHandlerRig extends RecordingRig {
   /** The expected plan if the leader has no txns in memory: the same history, a longer one, or an unknown one. */
   #plan(learnerZxid: Zxid): string {
     if (learnerZxid === LAST) return `packet DIFF ${LAST} `;
-    return learnerZxid > LAST ? `packet TRUNC ${LAST} ` : `packet SNAP ${LAST} `;
+    return learnerZxid > LAST ? `packet TRUNC ${LAST} ${LAST.toString(16).padStart(16, "0")}` : `packet SNAP ${LAST} `;
   }
 
   #sent(effect: ChartEffect): string[] {

@@ -1,7 +1,7 @@
 /** Packets from a leader to the server under test, and the expected changes of its log, tree and acks. */
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
-import { makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { epochOf, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType, SNAP_SIGNATURE } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { Database } from "../../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../../src/server/tree/tree-snapshotter.ts";
@@ -31,6 +31,9 @@ export class LearnerSide {
   send(event: PeerEvent, socket: number, context: PeerContext): string | null {
     const world = this.#world;
     if (this.#treeUnderWay && event.type !== "SNAPSHOT_RECEIVED") return "nothing overtakes a tree that is under way";
+    if (event.type === "SNAP" && epochOf(event.zxid) > context.newEpoch) return "a leader has no txn of a later epoch";
+    if ((event.type === "TRUNC" || event.type === "SNAP") && event.zxid < world.server.storage.committed)
+      return "a leader has every committed txn";
     this.#treeUnderWay = event.type === "SNAP";
     switch (event.type) {
       case "LEADERINFO":

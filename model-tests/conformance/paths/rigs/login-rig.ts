@@ -1,5 +1,6 @@
 /** The login chart in a real QuorumLogin: inputs are the bytes of the other end, outputs are packets and effects. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { LeavesOf } from "../../../../spec/chart-states.ts";
 import type { LoginEvent, LoginSettings, loginMachine } from "../../../../spec/ensemble/login.machine.ts";
 import { QUORUM_LOGIN, writeChallenge } from "../../../../src/common/protocol/digest-md5.ts";
 import { QuorumAuthStatus, writeQuorumAuthPacket } from "../../../../src/common/protocol/quorum/quorum-auth-packet.ts";
@@ -61,7 +62,7 @@ export class LoginRig extends RecordingRig {
     return input.type === "TIMER_FIRED" && this.steps.length === 0 ? "the timer has fired already" : null;
   }
 
-  #inputFor(event: LoginEvent, state: string): LoginInput | string {
+  #inputFor(event: LoginEvent, state: LeavesOf<typeof loginMachine>): LoginInput | string {
     const received = (bytes: Buffer | undefined) => ({ type: "RECEIVED", bytes: bytes ?? Buffer.alloc(0) }) as const;
     const kept = (text: string) => {
       this.#kept += text;

@@ -1,6 +1,7 @@
 /** The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets and timers. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ObservedServerEvent, observedServerMachine } from "../../../../spec/ensemble/observed-server.machine.ts";
+import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import type { Effect, Effects } from "../../../../src/common/io/inputs-and-effects.ts";
@@ -34,7 +35,7 @@ const PEER_STEPS = {
   MASTER_ACCEPTED: ["observing.discovery.awaitingLeaderInfo", "observing.synchronization.awaitingPlan"],
   OBSERVING: ["observing.synchronization.awaitingUpToDate", "observing.broadcast"],
   MASTER_LOST: ["observing.broadcast", "settling"],
-} as const;
+} as const satisfies Record<string, readonly PeerStateName[]>;
 
 export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));

@@ -95,12 +95,16 @@ export class RecoveryRig extends RecordingRig {
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
       mayRepair: () => story.repair !== "impossible",
-      stepped: (_chart, _from, event, to) => {
-        if (event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
+      stepped: (chart, _from, event, to) => {
+        if (chart === "recovery" && event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
       },
     });
     if (story.repair === "now") {
       this.#storage.distrust(DISTRUSTED);
+      // The story decides what currentEpoch holds, so these writes do not reach the disk.
+      for (const { id } of this.#underWay) this.#storage.disk.input({ type: "DISK_DONE", id });
+      this.#underWay.length = 0;
+      this.outputs.length = 0;
       this.#storage.repair();
     } else if (truncateTo === null) this.#storage.recover();
     else this.#storage.truncate(truncateTo);
@@ -157,7 +161,9 @@ export class RecoveryRig extends RecordingRig {
     if (effect.type === "disk.rename" && effect.to.startsWith("damaged-")) this.#setAside.push(effect.from);
     // Before an epoch is written, the remains of an earlier write are removed; in a repair, only after another write.
     const revokes = this.#story.repair === "now" && !this.#isSetAside;
-    if (effect.type === "disk.remove" && !revokes) this.outputs.push(`removed ${effect.file}`);
+    // A snapshot that fails removes its own temporary file.
+    if (effect.type === "disk.remove" && !revokes && !effect.file.startsWith("snapshot-"))
+      this.outputs.push(`removed ${effect.file}`);
   }
 
   get #isSetAside(): boolean {

@@ -1,6 +1,7 @@
 /** The session chart in a real SessionTracker, where its state is an integer. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { SessionEvent } from "../../../../spec/session/session.machine.ts";
+import type { StateOf } from "../../../../spec/chart-states.ts";
+import type { SessionEvent, sessionMachine } from "../../../../spec/session/session.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { errorName } from "../../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
@@ -39,7 +40,7 @@ export class SessionRig extends RecordingRig {
   }
 
   get #state(): string {
-    return [...this.#tracker.views()][0]?.state ?? "closed";
+    return [...this.#tracker.views()][0]?.state ?? ("closed" satisfies StateOf<typeof sessionMachine>);
   }
 
   #cause({ type }: SessionEvent): string | null {

@@ -1,7 +1,7 @@
 /** The log as the roles use it (Storage in src/server/persistence), on the model's disk. */
 
 import type { History } from "../../../../spec/invariants/zab-view.ts";
-import type { Epoch, Zxid } from "../../../../spec/vocabulary.ts";
+import { type Epoch, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import type { EpochKind, LogReading, LogVisitor, RareFact } from "../../../../src/server/persistence/storage-facts.ts";
 import type { RoleLog } from "../../../../src/server/replication/role-world.ts";
@@ -71,6 +71,9 @@ export class ModelLog implements RoleLog {
   writeNote(currentEpoch: Epoch, note: string | null): void {
     this.disk.writeEpoch("note", currentEpoch, note);
   }
+
+  /** Zab must be safe without this knowledge, which a server may lose at any time. */
+  readonly committed = NO_ZXID;
 
   markCommitted(): void {}
 

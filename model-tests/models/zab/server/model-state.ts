@@ -54,6 +54,10 @@ export class ModelState implements RoleState {
 
   exact(): void {}
 
+  lastUpTo(zxid: Zxid): Zxid {
+    return zxid;
+  }
+
   deliver(zxid: Zxid, entry: Buffer): void {
     this.apply(txnOf(zxid, entry));
   }

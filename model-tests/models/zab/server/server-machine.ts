@@ -1,9 +1,11 @@
 /** A server as a memoised part of the model: its local states are interned, and each of its steps is computed once. */
 
+import type { LearnerHandlerStateName } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import type { PeerContext } from "../../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
+import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
 import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
 import { hashOf } from "../../../checker/fingerprint.ts";
 import { LocalMachine } from "../../../checker/local-machine.ts";
@@ -115,7 +117,7 @@ function renumbered(state: ServerState, from: ServerId): ServerState {
  * - a learner's last zxid is only needed when its history is sent, and its acks before UPTODATE only until it is
  *   synchronized.
  */
-function withoutDeadMemory(state: ServerState, path: string): ServerState {
+function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): ServerState {
   const context = state.peer.context as PeerContext;
   const peer: ChartState = {
     ...state.peer,
@@ -147,8 +149,9 @@ function withoutOldAcks(broadcast: NonNullable<LeaderState["broadcast"]>): Leade
 }
 
 function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
-  const waiting = learner.chart.value === "awaitingSynchronization";
-  const streaming = learner.chart.value === "streaming";
+  const state = learner.chart.value as LearnerHandlerStateName;
+  const waiting = state === "awaitingSynchronization";
+  const streaming = state === "streaming";
   const context = learner.chart.context as { readonly learnerZxid: number };
   return {
     ...learner,

@@ -7,10 +7,10 @@ import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { markAsBackup } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { processReportLog } from "../../../host/logging/report-log.ts";
-import type { DiskClient } from "../../../server/persistence/disk-client.ts";
-import { Purge } from "../../../server/persistence/purge.ts";
+import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { Backup, type PassResult } from "../backup.ts";
+import { finished } from "../disk-calls.ts";
 import { DiskRefusal, Refusal } from "../refusal.ts";
 import { asideDirs, historyOf, makePrivate, type OpenDirectory, openDirectory } from "./places.ts";
 
@@ -73,7 +73,7 @@ export async function backup(
         const result = await running.pass();
         if (first || result.snapshots.length > 0)
           report({ level: "info", message: "Copied.", data: summaryOf(result) });
-        if (keep !== null && result.snapshots.length > 0) await purge(copy.directory.disk, keep, report);
+        if (keep !== null && result.snapshots.length > 0) await finished(purge(copy.directory.disk, keep, report));
       } catch (error) {
         // The server may have removed a file while it was read, or the disk may have free space again later.
         if (last || !(error instanceof DiskRefusal)) throw error;
@@ -113,8 +113,4 @@ function delay(ms: number, signal: AbortSignal): Promise<void> {
 
 function summaryOf({ txns, snapshots, lastZxid }: PassResult): Record<string, unknown> {
   return { txns, snapshots, lastZxid: lastZxid === NO_ZXID ? null : formatZxid(lastZxid) };
-}
-
-function purge(disk: DiskClient, retain: number, report: Reporter): Promise<void> {
-  return new Promise((resolve) => new Purge(disk, retain, report, resolve).start());
 }

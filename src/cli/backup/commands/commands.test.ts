@@ -99,7 +99,7 @@ test("cut reports that no snapshot can be loaded", async () => {
     writeFileSync(join(folder, name), bytes);
   }
   expect(await run("cut", "@server")).toMatch(
-    /^No snapshot can be loaded \(snapshot\.f: BAD_LENGTH.*; snapshot\.0: BAD_LENGTH.*\)\. .*restore a backup\.\nexit code 1$/,
+    /^snap\/snapshot\.f .*BAD_LENGTH.*\nsnap\/snapshot\.0 .*BAD_LENGTH.*\nNo snapshot can be loaded .*restore a backup\.\nexit code 1$/,
   );
 });
 
@@ -109,7 +109,7 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   bytes[bytes.indexOf("/ttl")]! ^= 1;
   writeFileSync(log, bytes);
   expect(await run("cut", "@server")).toMatch(
-    /^log\.10 at offset \d+: a damaged record\. The history is complete up to 0x11\. After that point there are 6 complete txns, 0x13 to 0x18, .*\n.*cut --after 0x11 @server\nexit code 1$/,
+    /^log\/log\.10 is damaged at offset \d+.* The history is complete up to 0x11\. After that point there are 6 complete txns, 0x13 to 0x18, .*\n.*cut --after 0x11 @server\nexit code 1$/,
   );
   expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
   expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");
@@ -137,9 +137,7 @@ test("the operator can give the new epoch, but not one of the old history", asyn
 
 test("cut refuses a member of an ensemble", async () => {
   for (const name of ["myid", "version-2/currentEpoch"]) writeFileSync(join(directory, "server", name), "1");
-  expect(await run("cut", "--after", "0x11", "@server")).toMatch(
-    /restore @server --at 0x11 --to DIRECTORY\nexit code 1$/,
-  );
+  expect(await run("cut", "--after", "0x11", "@server")).toMatch(/zoetrope salvage --help`.\nexit code 1$/);
 });
 
 test("only the owner can read copies of the data", async () => {

@@ -1,4 +1,4 @@
-/** The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare` and `cut`. */
+/** The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare`, `cut` and `salvage`. */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
 import { escapeLines } from "../../../common/untrusted-text.ts";
@@ -12,11 +12,13 @@ import { compare, compareCommandLine } from "./compare.ts";
 import { cut, cutCommandLine } from "./cut.ts";
 import { inspect, inspectCommandLine } from "./inspect.ts";
 import { restore, restoreCommandLine } from "./restore.ts";
+import { salvage, salvageCommandLine } from "./salvage.ts";
 
 export const backupCommand = withErrorMessages(runnable(backupCommandLine, backup));
 export const restoreCommand = withErrorMessages(runnable(restoreCommandLine, restore));
 export const inspectCommand = withErrorMessages(runnable(inspectCommandLine, inspect));
 export const cutCommand = withErrorMessages(runnable(cutCommandLine, cut));
+export const salvageCommand = withErrorMessages(runnable(salvageCommandLine, salvage));
 /** Like diff, the command exits with 1 if there are differences. */
 export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);
 

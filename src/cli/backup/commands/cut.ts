@@ -1,25 +1,16 @@
 /** `zoetrope cut DIRECTORY`: removes the damaged end of a history and keeps a copy of it. */
-import { existsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { setTimeout as passes } from "node:timers/promises";
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
-import { loadConfig } from "../../../host/config/load-config.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
-import type { DiskDirs } from "../../../host/disk/disk.ts";
-import { copyPermissions } from "../../../host/disk/files.ts";
-import { filesOf } from "../../../server/persistence/epoch-files.ts";
-import { snapshotName } from "../../../server/persistence/file-names.ts";
-import { beginHistory, firstZxidAfter } from "../../../server/persistence/new-history.ts";
+import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
+import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
-import { type Damage, findDamage } from "../damage.ts";
+import { txnsAfter, type Verdict, verdictWhileRunning } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
-import { done } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 import { setAsideAfter } from "../set-aside.ts";
-import { asideDirs, environment, historyOf, openDirectory } from "./places.ts";
-
-/** Time until a server that writes to the log has completed a txn. */
-const LOOK_AGAIN_MS = 300;
+import { asideDirs, beginHistoryIn, historyOf, openDirectory, refuseOpenLog, settingsOf } from "./places.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
@@ -38,32 +29,20 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
   if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
   await using open = openDirectory(dirs);
   const { directory } = open;
-  if (options.after === undefined) {
-    const damage = await findDamage(directory);
-    if (damage !== null && (await isBeingWritten(directory, damage))) {
-      process.stdout.write(
-        `A server is writing to ${where}: the end of its log is not complete yet. Stop the server to check the whole history.\n`,
-      );
-      return 0;
-    }
-    const member = isMember(where, dirs);
-    // Members are compared by this, if too many are damaged.
-    const end =
-      member && damage === null ? ` The history is complete up to ${formatZxid(await directory.lastZxid())}.` : "";
-    process.stdout.write(damage === null ? `Nothing is damaged.${end}\n` : damageText(damage, where, member));
-    return damage === null ? 0 : 1;
-  }
+  const config = settingsOf(where, dirs);
+  if (options.after === undefined) return show(directory, config, where);
   if (!/^0x[0-9a-f]+$/i.test(options.after))
     throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
   const after = Number(options.after) as Zxid;
-  if (isMember(where, dirs))
+  // With a new epoch, a member would win the next election and replace the complete history of the others.
+  if (config.epochFiles)
     throw new Refusal(
       `${where} belongs to a member of an ensemble (for a standalone server, give its zoo.cfg). If the others have a leader, ` +
-        "move its version-2 directories aside and start it. Otherwise make a new directory for each server: " +
-        `zoetrope restore ${where} --at ${formatZxid(after)} --to DIRECTORY`,
+        "move its version-2 directories aside and start it. Otherwise see `zoetrope salvage --help`.",
     );
   const release = await lockDirectories([dirs.data, dirname(dirs.log)], { purpose: "cut", warn: () => {} });
   try {
+    refuseOpenLog(dirs);
     // Checks that the tree at this txn can be loaded before anything is removed.
     const { zxid, database, snapshot } = await directory.treeAt(after);
     if (zxid !== after)
@@ -72,10 +51,7 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
     const aside = asideDirs(dirs.data, after);
     await using kept = openDirectory(aside);
     const files = await setAsideAfter(directory, after, kept.directory);
-    await done((written) => beginHistory({ disk: directory.disk, database, zxid: first, environment, done: written }));
-    // The server may run as another user than this command.
-    for (const name of [snapshotName(first), ...filesOf("acceptedEpoch"), "currentEpoch"])
-      await copyPermissions(statSync(join(dirs.snap, snapshot)), join(dirs.snap, name));
+    await beginHistoryIn(dirs, directory, database, first, statSync(join(dirs.snap, snapshot)));
     process.stdout.write(
       `The tree of ${formatZxid(after)} continues as ${formatZxid(first)}, without sessions. ${files.join(", ")}: kept as they were in ${aside.data}.\n`,
     );
@@ -85,29 +61,42 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
   }
 }
 
-/** With a new epoch, a member would win the next election and replace the complete history of the others. */
-function isMember(where: string, { snap }: DiskDirs): boolean {
-  if (statSync(where).isFile()) return !loadConfig(where).config.standalone;
-  return existsSync(join(snap, "currentEpoch")) && existsSync(join(snap, "..", "myid"));
+async function show(directory: DataDirectory, config: StorageConfig, where: string): Promise<number> {
+  const verdict = await verdictWhileRunning(directory, config);
+  if (verdict.failure === null && !verdict.grows) {
+    for (const { level, message } of verdict.warnings) if (level === "error") process.stdout.write(`${message}\n`);
+    const end = config.epochFiles ? ` The history is complete up to ${formatZxid(verdict.reach)}.` : "";
+    process.stdout.write(`Nothing is damaged.${end}\n`);
+    return 0;
+  }
+  if (verdict.grows) {
+    process.stdout.write(
+      `A server is writing to ${where}: the end of its log is not complete yet. Stop the server to check the whole history.\n`,
+    );
+    return 0;
+  }
+  process.stdout.write(await damageText(directory, verdict, where, config.epochFiles));
+  return 1;
 }
 
-/** Whether the history has grown past the damage: that was a txn which a running server had not written completely. */
-async function isBeingWritten(directory: DataDirectory, { after }: Damage): Promise<boolean> {
-  await passes(LOOK_AGAIN_MS);
-  const now = await findDamage(directory);
-  return now === null || now.after > after;
-}
-
-function damageText({ after, what, behind }: Damage, where: string, isOfMember: boolean): string {
-  if (after === NO_ZXID)
-    return `${what}. Without one, the logs are of no use: empty this directory if other servers have the data, otherwise restore a backup.\n`;
+async function damageText(
+  directory: DataDirectory,
+  { reach, failure, warnings }: Verdict,
+  where: string,
+  isOfMember: boolean,
+): Promise<string> {
+  const skipped = warnings.filter(({ data }) => data?.["code"] === "SNAPSHOT_SKIPPED");
+  const what = [...skipped, failure!].map(({ message }) => message).join("\n");
+  if (reach === NO_ZXID)
+    return `${what} Without a snapshot, the logs are of no use: empty this directory if other servers have the data, otherwise restore a backup.\n`;
+  const behind = await txnsAfter(directory, reach);
   const lost =
     behind === null
       ? "There is no complete txn after that point."
       : `After that point there are ${behind.count} complete txns, ${formatZxid(behind.first)} to ${formatZxid(behind.last)}, ` +
         `from ${new Date(behind.fromMs).toISOString()} to ${new Date(behind.toMs).toISOString()}: they would be lost.`;
   const advice = isOfMember
-    ? `This server repairs itself if a quorum of the others is intact. If not, and none of them reaches further, make a new directory for each server: zoetrope restore ${where} --at ${formatZxid(after)} --to DIRECTORY`
-    : `To continue without the rest: zoetrope cut --after ${formatZxid(after)} ${where}`;
-  return `${what}. The history is complete up to ${formatZxid(after)}. ${lost}\n${advice}\n`;
+    ? "This server repairs itself if a quorum of the others is intact. If not, stop all servers, and give all their directories to: zoetrope salvage"
+    : `To continue without the rest: zoetrope cut --after ${formatZxid(reach)} ${where}`;
+  return `${what} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
 }

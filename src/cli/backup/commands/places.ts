@@ -2,15 +2,32 @@
  * Finds the files that an operator's argument refers to: a zoo.cfg, a data directory, a backup, its version-2, or a
  * single log or snapshot.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  type Stats,
+  statSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
 import { checkLogDirectory } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
+import { copyPermissions } from "../../../host/disk/files.ts";
+import { storageConfig } from "../../../server/config/storage-config.ts";
 import { DiskClient } from "../../../server/persistence/disk-client.ts";
+import { filesOf } from "../../../server/persistence/epoch-files.ts";
+import { snapshotName } from "../../../server/persistence/file-names.ts";
+import { beginHistory } from "../../../server/persistence/new-history.ts";
+import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "../../../server/persistence/storage-facts.ts";
+import type { Database } from "../../../server/tree/database.ts";
 import { DataDirectory } from "../data-directory.ts";
+import { finished } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 
 const FILE = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
@@ -46,6 +63,48 @@ export function historyOf(given: string): Place {
   const place = placeOf(given);
   checkLogDirectory(place.dirs, "If the server has a dataLogDir, give its zoo.cfg.");
   return place;
+}
+
+/** The settings of the server that owns these files. Without its zoo.cfg, they show whether it is a member of an ensemble. */
+export function settingsOf(given: string, { snap }: DiskDirs): StorageConfig {
+  if (statSync(given).isFile()) return storageConfig(loadConfig(given).config);
+  return {
+    ...DEFAULT_STORAGE_CONFIG,
+    epochFiles: existsSync(join(snap, "currentEpoch")) && existsSync(join(snap, "..", "myid")),
+  };
+}
+
+/** Apache ZooKeeper takes no lock. Linux shows its open log, if it runs here and this user may see that. @throws Refusal */
+export function refuseOpenLog({ log }: DiskDirs): void {
+  const prefix = join(realpathSync(log), "log.");
+  const others = visible(() => readdirSync("/proc")).filter((name) => Number(name) > 0 && Number(name) !== process.pid);
+  for (const pid of others) {
+    const descriptors = visible(() => readdirSync(`/proc/${pid}/fd`));
+    const paths = descriptors.flatMap((fd) => visible(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]));
+    const open = paths.find((path) => path.startsWith(prefix));
+    if (open !== undefined) throw new Refusal(`Process ${pid} has ${open} open. Stop it first.`);
+  }
+}
+
+function visible(look: () => string[]): string[] {
+  try {
+    return look();
+  } catch {
+    return [];
+  }
+}
+
+/** Begins a new history in a server's own directory. `like`: a file of that server, which may run as another user. */
+export async function beginHistoryIn(
+  dirs: DiskDirs,
+  { disk }: DataDirectory,
+  database: Database,
+  zxid: Zxid,
+  like: Stats,
+): Promise<void> {
+  await finished(beginHistory({ disk, database, zxid, environment }));
+  for (const name of [snapshotName(zxid), ...filesOf("acceptedEpoch"), "currentEpoch"])
+    await copyPermissions(like, join(dirs.snap, name));
 }
 
 /** Directory for the copy of everything that was removed after this txn. */

@@ -15,6 +15,9 @@ const MIN_ENTRY_BYTES = 32;
 
 const MAGIC = 0x5a4b4c47;
 const VERSION = 2;
+const PREVIOUS_AT = 8;
+/** The smallest unit that a disk writes as a whole. */
+const SECTOR_BYTES = 512;
 const END_OF_RECORD = 0x42;
 /** Largest txn with default settings, in bytes. */
 const USUAL_ENTRY_BYTES = 2 * 0xfffff;
@@ -22,14 +25,24 @@ const USUAL_ENTRY_BYTES = 2 * 0xfffff;
 const ZXID_AT = 12;
 const TWO_32 = 2 ** 32;
 
-export function logHeader(): Buffer {
+/**
+ * `previous`: the txn before the file's first one, if that begins an epoch; otherwise NO_ZXID. Zxids alone would not show that
+ * the end of an epoch, or a whole one, is missing. It is stored as the dbid, which Apache ZooKeeper sets to 0 and ignores.
+ */
+export function logHeader(previous: Zxid = ZERO_ZXID): Buffer {
   const header = Buffer.alloc(LOG_HEADER_BYTES);
   header.writeUInt32BE(MAGIC, 0);
   header.writeUInt32BE(VERSION, 4);
+  header.writeBigInt64BE(BigInt(previous), PREVIOUS_AT);
   return header;
 }
 
-/** Only the magic is checked, as in Java: no reader uses version and dbid. */
+/** NO_ZXID if the header does not tell, and ZERO_ZXID if Apache ZooKeeper has written it. */
+export function previousIn(header: Buffer): Zxid {
+  return Number(header.readBigInt64BE(PREVIOUS_AT)) as Zxid;
+}
+
+/** Only the magic is checked, as in Java. */
 export function isLogHeader(bytes: Buffer): boolean {
   return bytes.length >= LOG_HEADER_BYTES && bytes.readUInt32BE(0) === MAGIC;
 }
@@ -37,7 +50,8 @@ export function isLogHeader(bytes: Buffer): boolean {
 /** Whether the header is incomplete. Then nothing in this file was ever durable. */
 export function isTornHeader(bytes: Buffer): boolean {
   const written = bytes.subarray(0, lengthWithoutZeros(bytes));
-  return logHeader().subarray(0, written.length).equals(written);
+  const fixed = written.subarray(0, PREVIOUS_AT);
+  return written.length <= LOG_HEADER_BYTES && logHeader().subarray(0, fixed.length).equals(fixed);
 }
 
 /**
@@ -141,8 +155,8 @@ export class RecordScanner {
 export type Tail = "clean" | "torn" | "corrupt";
 
 /**
- * Classifies the bytes between the last valid record and the end of the file. A crash during a write leaves a prefix of
- * it, so a torn record claims to be longer than the bytes that are there. Any other damage is corruption. A wrong
+ * Classifies the bytes between the last valid record and the end of the file. If a crash leaves a prefix of
+ * a write, the torn record claims to be longer than the bytes that are there (for the rest, see `lacksSector`). A wrong
  * length field must not make valid records after it look like a torn write, so an unusually long record must also have
  * the zxid that comes next.
  */
@@ -157,6 +171,20 @@ export function judgeTail(tail: Buffer, lastZxid: Zxid): Tail {
   if (length > USUAL_ENTRY_BYTES && showsZxid && !mayBeNext(lastZxid, zxidAt(tail, RECORD_HEAD_BYTES)))
     return "corrupt";
   return RECORD_OVERHEAD_BYTES + length > end ? "torn" : "corrupt";
+}
+
+/**
+ * Whether a sector of the first record in `tail` was never written. A power failure may keep any subset of the sectors of
+ * the last write (Pillai et al., OSDI 2014), and the others hold zeros. `offset`: where `tail` begins in its file.
+ */
+export function lacksSector(tail: Buffer, offset: number): boolean {
+  const hasHead = offset > 0 && tail.length >= RECORD_HEAD_BYTES;
+  const end = Math.min(tail.length, RECORD_OVERHEAD_BYTES + (hasHead ? tail.readUInt32BE(8) : 0));
+  for (let from = 0, to = SECTOR_BYTES - (offset % SECTOR_BYTES); from < end; from = to, to += SECTOR_BYTES) {
+    // The first four bytes of every record are zeros.
+    if (to > 4 && lengthWithoutZeros(tail.subarray(from, to)) === 0) return true;
+  }
+  return false;
 }
 
 /** Whether `zxid` is the next txn of the same leader, or the first of a later one (verification: log continuity). */
@@ -187,7 +215,7 @@ export function lengthWithoutZeros(bytes: Buffer): number {
 const ZEROS = Buffer.alloc(65_536);
 
 /** Whether there is a complete record at any position, or one at the start of which only the length field is wrong. */
-function holdsRecord(bytes: Buffer, lastZxid: Zxid): boolean {
+export function holdsRecord(bytes: Buffer, lastZxid: Zxid): boolean {
   if (bytes.length >= RECORD_OVERHEAD_BYTES && isWholeButForItsLength(bytes)) return true;
   const scanner = new RecordScanner(bytes.length);
   const last = bytes.length - RECORD_OVERHEAD_BYTES - MIN_ENTRY_BYTES;

@@ -4,7 +4,7 @@
  * might silently lose acknowledged txns.
  */
 import { type Cut, wayOut } from "../../../../spec/storage/recovery-setup.ts";
-import { epochOf, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { formatZxid, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
@@ -12,19 +12,11 @@ import { decodeTxn, type Txn } from "../../../common/protocol/txn.ts";
 import type { Database } from "../../tree/database.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, type SnapshotFile } from "../file-names.ts";
+import { DamageError, type Job } from "../job.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
-import type { LoggedTxn, ReplayedTxn, StorageFailure } from "../storage-facts.ts";
-import {
-  follows,
-  isTornHeader,
-  judgeTail,
-  lengthWithoutZeros,
-  RECORD_HEAD_BYTES,
-  RECORD_OVERHEAD_BYTES,
-  type RecordScanner,
-  type Tail,
-} from "./log-format.ts";
-import { type LogEnd, LogWalk, type Step } from "./log-walk.ts";
+import type { LoggedTxn, ReplayedTxn } from "../storage-facts.ts";
+import { LogCursor } from "./log-cursor.ts";
+import { follows, holdsRecord, isTornHeader, judgeTail, lacksSector } from "./log-format.ts";
 
 export interface LogReplayOptions {
   readonly disk: DiskClient;
@@ -33,27 +25,29 @@ export interface LogReplayOptions {
   readonly logs: readonly LogFile[];
   /** Last zxid to keep; null = keep all. */
   readonly limit: Zxid | null;
+  /** The last txn that is known to have been durable in this log; NO_ZXID if there is none. */
+  readonly mark: Zxid;
   /** Newer snapshots that could not be loaded. */
   readonly unusable: readonly SnapshotFile[];
   /** Digest section of the loaded snapshot. */
   readonly digest: SnapshotDigest | null;
   /** Later txns are not applied but returned, unless the snapshot may show parts of them; null = all are applied. */
   readonly committed: Zxid | null;
-  /**
-   * Whether the server has served after the snapshot's txn, so that its log has all that the snapshot shows. Give it
-   * only if other servers can replace the history: digests that show a gap then refuse it, and are not only reported.
-   */
-  readonly hasServedSince?: boolean;
   readonly replayed: ReplayedTxn;
   readonly report: Reporter;
-  readonly done: (lastZxid: Zxid, cuts: readonly Cut[], beyond: readonly LoggedTxn[]) => void;
-  readonly refused: (failure: StorageFailure) => void;
-  readonly failed: (failure: StorageFailure) => void;
+}
+
+export interface Replayed {
+  readonly lastZxid: Zxid;
+  readonly cuts: readonly Cut[];
+  /** The txns after `committed`. */
+  readonly beyond: readonly LoggedTxn[];
+  /** The end of a write that lacks a sector, if it has whole records. It is kept, in case that it was damage. */
+  readonly torn: { readonly name: string; readonly bytes: Buffer } | null;
 }
 
 export class LogReplay {
   readonly #options: LogReplayOptions;
-  readonly #walk: LogWalk;
   readonly #unusable: readonly Zxid[];
   readonly #digest: SnapshotDigest | null;
   /** Last zxid in the tree. */
@@ -73,12 +67,7 @@ export class LogReplay {
    * syncs it: the last process may have died between a write and its sync.
    */
   #tail: { file: LogFile; length: number } | null = null;
-  /** The first file that has begun an epoch since the tree last had a txn's digest, and the txn before it. */
-  #seam: { readonly file: LogFile; readonly after: Zxid } | null = null;
-  #file: LogFile | null = null;
-  #hasAgreed = false;
-  /** Whether the last digest in the log is not the tree's. */
-  #disagrees = false;
+  #torn: Replayed["torn"] = null;
   /** A file without a header. It is harmless only if nothing was written after it. */
   #headless: LogFile | null = null;
 
@@ -96,91 +85,64 @@ export class LogReplay {
     const knowsEnd = committed !== null && committed >= showsUpTo;
     this.#applyUpTo = knowsEnd ? committed : (Number.MAX_SAFE_INTEGER as Zxid);
     options.database.exact = this.#last >= this.#fuzzyUpTo;
-    const files = logsFrom(options.logs, (this.#last + 1) as Zxid);
-    this.#walk = new LogWalk(options.disk, files, {
-      record: (scanner, file, offset) => this.#record(scanner, file, offset),
-      fileEnded: (end, next) => this.#fileEnded(end, next),
-      done: () => this.#done(),
-      failed: options.failed,
-    });
   }
 
-  start(): void {
+  /** @throws DamageError */
+  *run(): Job<Replayed> {
     if (this.#digest?.zxid === this.#last) this.#compareDigest(this.#digest.digest, this.#last);
-    this.#walk.start();
+    yield* this.#readLogs();
+    return this.#result();
   }
 
-  #record(scanner: RecordScanner, file: LogFile, offset: number): Step {
-    const { zxid } = scanner;
-    const { limit, database } = this.#options;
-    // The snapshot already contains this txn.
-    if (this.#count === 0 && zxid <= this.#last) return "on";
-    if (limit !== null && zxid > limit) {
-      this.#tail = { file, length: offset };
-      this.#done();
-      return "stop";
+  *#readLogs(): Job {
+    const { disk, logs } = this.#options;
+    const limit = this.#options.limit ?? Number.POSITIVE_INFINITY;
+    for (const file of logsFrom(logs, (this.#last + 1) as Zxid)) {
+      const log = new LogCursor(disk, file);
+      while (yield* log.read()) {
+        while (log.next()) {
+          if (log.zxid > limit) {
+            this.#tail = { file, length: log.offset };
+            return;
+          }
+          this.#record(log);
+        }
+      }
+      const { end } = log;
+      if (file.zxid <= this.#last) this.#tail = end;
+      if (this.#last >= limit) return;
+      if (end.headless) this.#headless = file;
+      if (!end.exact) this.#judge(log, yield* log.tail());
     }
-    if (!follows(this.#last, zxid)) return this.#gap(zxid, file, offset);
-    if (leapsOver(this.#unusable, this.#last, zxid)) return this.#gap(zxid, file, offset);
-    if (this.#headless !== null) return this.#refuseHeadless(this.#headless);
+  }
+
+  #record(log: LogCursor): void {
+    const { zxid, file, offset } = log;
+    const { database } = this.#options;
+    // The snapshot already contains this txn.
+    if (this.#count === 0 && zxid <= this.#last) return;
+    const skipsTxns = zxid !== this.#last + 1 && log.previous > this.#last;
+    if (skipsTxns || !follows(this.#last, zxid) || leapsOver(this.#unusable, this.#last, zxid)) {
+      const message = `log/${file.name} continues with ${formatZxid(zxid)} at offset ${offset} after ${formatZxid(this.#last)}: txns are missing or out of order.`;
+      throw damageIn(file, offset, "LOG_GAP", message);
+    }
+    if (this.#headless !== null) throw lostHeader(this.#headless);
     let txn: Txn;
-    const { entry } = scanner;
+    const { entry } = log;
     try {
       txn = decodeTxn(entry);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       const message = `Txn ${formatZxid(zxid)} in log/${file.name} at offset ${offset} cannot be read: ${messageOf(error)}`;
-      return this.#refuse("BAD_TXN", message, file, offset);
+      throw damageIn(file, offset, "BAD_TXN", message);
     }
-    if (zxid > this.#applyUpTo) {
-      this.#beyond.push({ zxid, entry: Buffer.from(entry) });
-      this.#last = zxid;
-      this.#count += 1;
-      return "on";
-    }
-    if (file !== this.#file && epochOf(zxid) !== epochOf(this.#last)) this.#seam ??= { file, after: this.#last };
-    this.#file = file;
-    database.exact = zxid >= this.#fuzzyUpTo;
-    database.apply(txn);
     this.#last = zxid;
     this.#count += 1;
-    if (txn.digest !== null) {
-      this.#disagrees = !database.agreesWith(txn.digest);
-      this.#hasAgreed ||= !this.#disagrees;
-      if (!this.#disagrees) this.#seam = null;
-    }
+    if (zxid > this.#applyUpTo) return void this.#beyond.push({ zxid, entry: Buffer.from(entry) });
+    database.exact = zxid >= this.#fuzzyUpTo;
+    database.apply(txn);
     this.#checkDigest(txn);
     this.#options.replayed(txn, entry);
-    return "on";
-  }
-
-  #gap(zxid: Zxid, file: LogFile, offset: number): Step {
-    const found = formatZxid(zxid);
-    const last = formatZxid(this.#last);
-    const message = `log/${file.name} continues with ${found} at offset ${offset} after ${last}: txns are missing or out of order.`;
-    return this.#refuse("LOG_GAP", message, file, offset);
-  }
-
-  #refuse(code: string, message: string, file: LogFile, offset: number): Step {
-    this.#options.refused({ code, message, file: `log/${file.name}`, offset });
-    return "stop";
-  }
-
-  /**
-   * If a file begins an epoch, its zxids do not show that the end of the one before is missing. The digests do, once
-   * the tree is no longer fuzzy.
-   */
-  #hiddenGap(): StorageFailure | null {
-    const seam = this.#seam;
-    const isExact = this.#hasAgreed || this.#last >= this.#fuzzyUpTo || this.#options.hasServedSince === true;
-    if (this.#options.hasServedSince === undefined || seam === null || !this.#disagrees || !isExact) return null;
-    const message = `The digests from log/${seam.file.name} on do not match the tree: txns after ${formatZxid(seam.after)} are missing.`;
-    return { code: "LOG_GAP", message, file: `log/${seam.file.name}`, offset: 0 };
-  }
-
-  #refuseHeadless(file: LogFile): Step {
-    const message = `log/${file.name} has no header, though its txns were written: later ones are in the log or in the snapshot.`;
-    return this.#refuse("BAD_LOG_HEADER", message, file, 0);
   }
 
   #checkDigest(txn: Txn): void {
@@ -189,7 +151,7 @@ export class LogReplay {
     else if (txn.digest !== null && txn.zxid > this.#fuzzyUpTo) this.#compareDigest(txn.digest, txn.zxid);
   }
 
-  /** Apache ZooKeeper 3.8 logs wrong digests in rare cases, so a difference is only reported, once. */
+  /** Apache ZooKeeper's digests depend on its default charset and are sometimes wrong, so a difference is only reported, once. */
   #compareDigest(digest: SnapshotDigest["digest"], zxid: Zxid): void {
     if (this.#digestDiffers || this.#options.database.agreesWith(digest)) return;
     this.#digestDiffers = true;
@@ -198,67 +160,42 @@ export class LogReplay {
     this.#options.report({ level: "error", message, data: { code: "DIGEST_MISMATCH", zxid: formatZxid(zxid) } });
   }
 
-  /**
-   * A snapshot gets its name only when it is complete, so a crash does not explain an unusable one. Its txns may have
-   * been acknowledged.
-   */
-  #refuseLost(snapshot: SnapshotFile): void {
-    const file = `snap/${snapshot.name}`;
-    const message = `${file} cannot be used, and the log ends before it, at ${formatZxid(this.#last)}.`;
-    this.#options.refused({ code: "SNAPSHOT_LOST", message, advice: wayOut(formatZxid(this.#last)), file, offset: 0 });
-  }
-
-  #fileEnded(end: LogEnd, next: () => void): void {
-    const { limit } = this.#options;
-    if (limit !== null && this.#last >= limit) {
-      this.#tail = end;
-      return this.#done();
-    }
-    if (end.headless) this.#headless = end.file;
-    if (!end.exact) return this.#readTail(end, next);
-    if (end.file.zxid <= this.#last) this.#tail = end;
-    next();
-  }
-
-  #readTail(end: LogEnd, next: () => void): void {
-    readTail(this.#options.disk, end.file, end.length, (failure, tail) => {
-      if (failure !== null) this.#options.failed(failure);
-      else this.#judge(end, tail, next);
-    });
-  }
-
-  #judge(end: LogEnd, tail: Buffer | null, next: () => void): void {
-    const { file, length, headless } = end;
-    const verdict = tail === null ? "corrupt" : this.#verdictOn(tail, headless);
-    if (verdict === "corrupt") {
-      if (headless) return void this.#refuse("BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`, file, 0);
-      const last = formatZxid(this.#last);
+  #judge(log: LogCursor, tail: Buffer | null): void {
+    const { file, length, headless } = log.end;
+    const last = formatZxid(this.#last);
+    if (tail?.length === 0 && !headless) return;
+    const isPrefix = tail !== null && (headless ? isTornHeader(tail) : judgeTail(tail, this.#last) === "torn");
+    if (tail === null || !(isPrefix || (this.#mayBeLastWrite(log, tail) && lacksSector(tail, length)))) {
+      if (headless) throw damageIn(file, 0, "BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`);
       const message = `log/${file.name} is damaged at offset ${length}, after ${last}, where a complete record is expected: what follows may have been acknowledged.`;
-      const place = { file: `log/${file.name}`, offset: length };
-      return this.#options.refused({ code: "CORRUPT_RECORD", message, advice: wayOut(last), ...place });
+      throw new DamageError({
+        code: "CORRUPT_RECORD",
+        message,
+        advice: wayOut(last),
+        file: `log/${file.name}`,
+        offset: length,
+      });
     }
-    if (verdict === "torn") {
-      const lost = tail?.length ?? 0;
-      const message = `log/${file.name} ends inside a write at offset ${length}, after ${formatZxid(this.#last)}: ${lost} bytes that were never acknowledged.`;
-      const data = { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: lost };
-      this.#options.report({ level: "warn", message, data });
-    }
-    this.#tail = { file, length };
-    next();
+    if (!isPrefix && holdsRecord(tail, this.#last)) this.#torn = { name: `torn-${file.name}-${length}`, bytes: tail };
+    const message = `log/${file.name} ends inside a write at offset ${length}, after ${last}: ${tail.length} bytes that were never acknowledged.`;
+    const data = { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: tail.length };
+    this.#options.report({ level: "warn", message, data });
   }
 
-  #verdictOn(tail: Buffer, headless: boolean): Tail {
-    if (headless) return isTornHeader(tail) ? "torn" : "corrupt";
-    return judgeTail(tail, this.#last);
+  /** A write is synced before the next log begins, and before a snapshot that shows its txns gets its name. */
+  #mayBeLastWrite({ end: { file, lastZxid, headless }, previous }: LogCursor, tail: Buffer): boolean {
+    if (this.#options.mark > this.#last) return false;
+    // Apache keeps no mark, so whole records in its log may all be acknowledged. The zeros can be a node's data.
+    if (!headless && previous === ZERO_ZXID && holdsRecord(tail, this.#last)) return false;
+    const isInSnapshot = (lastZxid < this.#last && file.zxid <= this.#last) || this.#last < (this.#digest?.zxid ?? 0);
+    return file === this.#options.logs.at(-1) && !isInSnapshot;
   }
 
-  #done(): void {
+  #result(): Replayed {
     const { logs, limit, unusable } = this.#options;
     const lost = unusable.find(({ zxid }) => zxid > this.#last);
-    if (lost !== undefined) return this.#refuseLost(lost);
-    if (this.#headless !== null && this.#headless.zxid <= this.#last) return void this.#refuseHeadless(this.#headless);
-    const gap = this.#hiddenGap();
-    if (gap !== null) return this.#options.refused(gap);
+    if (lost !== undefined) throw lostSnapshot(lost, formatZxid(this.#last));
+    if (this.#headless !== null && this.#headless.zxid <= this.#last) throw lostHeader(this.#headless);
     const cuts: Cut[] = [];
     // Newest first. These files contain only txns after the limit, or none, and the next log file may need the same
     // name.
@@ -287,8 +224,23 @@ export class LogReplay {
         "The snapshot shows parts of txns that the log has lost; they come back when this server synchronizes.";
       this.#options.report({ level: "warn", message, data });
     }
-    this.#options.done(this.#last, cuts, this.#beyond);
+    return { lastZxid: this.#last, cuts, beyond: this.#beyond, torn: this.#torn };
   }
+}
+
+function damageIn({ name }: LogFile, offset: number, code: string, message: string): DamageError {
+  return new DamageError({ code, message, file: `log/${name}`, offset });
+}
+
+function lostHeader(file: LogFile): DamageError {
+  const message = `log/${file.name} has no header, though its txns were written: later ones are in the log or in the snapshot.`;
+  return damageIn(file, 0, "BAD_LOG_HEADER", message);
+}
+
+/** A snapshot gets its name only when it is complete, so a crash does not explain an unusable one. */
+function lostSnapshot({ name }: SnapshotFile, last: string): DamageError {
+  const message = `snap/${name} cannot be used, and the log ends before it, at ${last}.`;
+  return new DamageError({ code: "SNAPSHOT_LOST", message, advice: wayOut(last), file: `snap/${name}`, offset: 0 });
 }
 
 /**
@@ -299,41 +251,3 @@ export class LogReplay {
 export function leapsOver(snapshots: readonly Zxid[], last: Zxid, zxid: Zxid): boolean {
   return snapshots.some((snapshot) => snapshot > last && snapshot < zxid);
 }
-
-// Reads the bytes after the last valid record of a log, without the padding.
-
-/**
- * Limit for a torn write: no write is longer than a group of records, or a single record that is longer than a group.
- */
-const LONGEST_GROUP_BYTES = 16 * 2 ** 20;
-/** Bytes per read. There can be 64 MB of padding. */
-const WINDOW_BYTES = 2 ** 20;
-
-/**
- * `tail`: the bytes from `offset` to the last one that is not zero; null if there are more than one torn write can
- * leave.
- */
-type TailRead = (failure: StorageFailure | null, tail: Buffer | null) => void;
-
-export function readTail(disk: Pick<DiskClient, "read">, file: LogFile, offset: number, done: TailRead): void {
-  let end = offset;
-  let longestTear = LONGEST_GROUP_BYTES;
-  const look = (from: number): void => {
-    const looked = (failure: StorageFailure | null, bytes: Buffer): void => {
-      if (failure !== null) return done(failure, null);
-      const used = lengthWithoutZeros(bytes);
-      if (used > 0) end = from + used;
-      if (from === offset && used >= RECORD_HEAD_BYTES) {
-        longestTear = Math.max(longestTear, bytes.readInt32BE(8) + RECORD_OVERHEAD_BYTES);
-      }
-      if (end - offset > longestTear) done(null, null);
-      else if (bytes.length === WINDOW_BYTES) look(from + WINDOW_BYTES);
-      else if (end === offset) done(null, NOTHING);
-      else disk.read("log", file.name, offset, end - offset, done);
-    };
-    disk.read("log", file.name, from, WINDOW_BYTES, looked);
-  };
-  look(offset);
-}
-
-const NOTHING = Buffer.alloc(0);

@@ -3,7 +3,7 @@
  * group is written and synced. Each group takes one write and one sync, and only one group is under way at a time, so
  * the durable part is always a prefix.
  */
-import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { DiskClient } from "../disk-client.ts";
@@ -14,8 +14,6 @@ import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from ".
 const FIRST_GROUP_BYTES = 64 * 1024;
 /** Largest group in bytes, unless a single entry is larger. It limits how long a torn write can be. */
 export const MAX_GROUP_BYTES = 4 * 2 ** 20;
-/** Most bytes kept in memory while the disk is full. */
-const MOST_UNWRITTEN_BYTES = 256 * 2 ** 20;
 /** The file is extended when fewer bytes than this are left (FilePadding). */
 const GROW_BEFORE_BYTES = 4096;
 
@@ -68,7 +66,6 @@ export class LogWriter {
   #holds = 0;
   /** The group under way belongs to a history that has been replaced. */
   #underWayIsStale = false;
-  readonly #whenIdle: (() => void)[] = [];
   #stopped = false;
   #waiting: { readonly zxid: Zxid; readonly callback: () => void }[] = [];
   #txnsInFile = 0;
@@ -93,16 +90,13 @@ export class LogWriter {
 
   /**
    * The history has been replaced by a leader's snapshot (SNAP) and ends at `zxid`. Discards collected txns, does not
-   * acknowledge the group under way, and writes nothing until `release` has been called once for each call. Calls back
-   * when the disk has finished with the old log.
+   * acknowledge the group under way, and writes nothing until `release` has been called once for each call.
    */
-  replaceHistory(zxid: Zxid, idle: () => void): void {
+  replaceHistory(zxid: Zxid): void {
     this.#waiting.length = 0;
     this.#restart(zxid, 0, 0);
     this.#holds += 1;
     this.#underWayIsStale = this.#underWay;
-    if (this.#underWay) this.#whenIdle.push(idle);
-    else idle();
   }
 
   /** Writes nothing until `release` has been called once for each call. A group under way is finished. */
@@ -133,7 +127,6 @@ export class LogWriter {
     group.txns += 1;
     this.#lastAppended = zxid;
     this.unwritten += size;
-    if (this.unwritten > MOST_UNWRITTEN_BYTES && this.#options.disk.isFull) this.#giveUp();
     this.txns += 1;
     this.bytes += size;
   }
@@ -183,6 +176,11 @@ export class LogWriter {
     return this.#durable;
   }
 
+  /** About how many bytes wait for the disk, of the txns up to `zxid`. */
+  unwrittenUpTo(zxid: Zxid): number {
+    return this.#full.reduce((sum, { lastZxid, used }) => (lastZxid <= zxid ? sum + used : sum), 0);
+  }
+
   get active(): ActiveLog | null {
     return this.#file === null ? null : { name: this.#file, end: this.#end };
   }
@@ -193,7 +191,6 @@ export class LogWriter {
     this.#full.length = 0;
     this.#gathering = emptyGroup();
     this.#waiting.length = 0;
-    this.#whenIdle.length = 0;
   }
 
   #restart(zxid: Zxid, txns: number, bytes: number): void {
@@ -224,7 +221,8 @@ export class LogWriter {
       this.#end = 0;
       this.#size = 0;
       this.#txnsInFile = 0;
-      bytes.unshift(logHeader());
+      const leaps = this.#lastWritten > ZERO_ZXID && group.firstZxid !== this.#lastWritten + 1;
+      bytes.unshift(logHeader(leaps ? this.#lastWritten : NO_ZXID));
     }
     this.#lastWritten = group.lastZxid;
     this.#txnsInFile += group.txns;
@@ -265,7 +263,6 @@ export class LogWriter {
     if (this.#stopped) return;
     if (this.#underWayIsStale) {
       this.#underWayIsStale = false;
-      for (const idle of this.#whenIdle.splice(0)) idle();
       return;
     }
     const { environment, earliestMs, config, report, counters } = this.#options;
@@ -291,16 +288,6 @@ export class LogWriter {
     if (due.length === 0) return;
     this.#waiting = this.#waiting.filter(({ zxid }) => !this.#isDurable(zxid));
     for (const { callback } of due) callback();
-  }
-
-  /**
-   * A leader goes on committing while other servers have free space; the txns that wait for the full disk must not use
-   * up all memory.
-   */
-  #giveUp(): void {
-    const file = `log/${this.#file ?? ""}`;
-    const message = `cannot write ${file}: the disk is full, and ${this.unwritten} bytes wait for room`;
-    this.#failed({ code: "ENOSPC", message, file, offset: this.#end });
   }
 
   /**

@@ -37,8 +37,8 @@ describe("settings do not influence what counts as damage:", () => {
       return log;
     });
     expect(server.failure).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(4)}`);
-    const { message } = server.facts.at(-1) as unknown as { message: string };
-    expect(message).toContain("loses every write after 0x3");
-    expect(message).toContain("keep the moved files");
+    const { advice } = server.last("STORAGE_FAILED")!;
+    expect(advice).toContain("loses every write after 0x3");
+    expect(advice).toContain("keep the moved files");
   });
 });

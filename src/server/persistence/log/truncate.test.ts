@@ -116,15 +116,6 @@ describe("TRUNC", () => {
     expect(harness.last("RECOVERED")?.lastZxid).toBe(0);
   });
 
-  test("if requested twice, reports only the last outcome", () => {
-    const harness = server();
-    harness.storage.truncate(10 as never);
-    harness.storage.truncate(7 as never);
-    harness.settle();
-    expect(harness.facts.filter((fact) => fact.type === "RECOVERED")).toHaveLength(2);
-    expect(harness.lastZxid).toBe(7);
-  });
-
   test("does not use a snapshot that contains parts of removed txns", () => {
     const harness = StorageHarness.fresh();
     harness.logDurably(1, 200);

@@ -1,7 +1,9 @@
+import { constants, deflateRawSync, gunzipSync } from "node:zlib";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../../testing/random.ts";
 import type { SnapshotCompression } from "../file-names.ts";
+import { run, wait } from "../job.ts";
 import { type ByteStream, compressor, decompressor } from "./compression.ts";
 import { SnapshotError, snapshotHeader } from "./snapshot-format.ts";
 
@@ -13,8 +15,19 @@ function through(open: (output: (bytes: Buffer) => void) => ByteStream, input: B
   return Buffer.concat(pieces);
 }
 
-const compressed = (method: SnapshotCompression, plain: Buffer, pieceBytes: number) =>
-  through((output) => compressor(method, output), plain, pieceBytes);
+function compressed(method: SnapshotCompression, plain: Buffer, pieceBytes: number): Buffer {
+  const compress = compressor(method, (bytes) =>
+    wait((resume) => resume(null, deflateRawSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH }))),
+  );
+  const pieces: Buffer[] = [];
+  for (let at = 0; at < plain.length; at += pieceBytes)
+    run(
+      compress([plain.subarray(at, at + pieceBytes)], at + pieceBytes >= plain.length),
+      (more) => pieces.push(...more),
+      ({ message }) => expect.fail(message),
+    );
+  return Buffer.concat(pieces);
+}
 
 /** A header, and runs of random bytes and of zeros. */
 const content = fc
@@ -31,17 +44,18 @@ test.for(["none", "gzip", "snappy"] as const)(
   "%s gives the bytes back, wherever they are cut into pieces",
   (method) => {
     fc.assert(
-      fc.property(content, pieceBytes, pieceBytes, (plain, written, read) =>
-        through(decompressor, compressed(method, plain, written), read).equals(plain),
-      ),
+      fc.property(content, pieceBytes, pieceBytes, (plain, written, read) => {
+        const file = compressed(method, plain, written);
+        return plain.equals(method === "gzip" ? gunzipSync(file) : through(decompressor, file, read));
+      }),
       { numRuns: 40 },
     );
   },
 );
 
-test.for(["gzip", "snappy"] as const)("damage to %s gives some bytes or a SnapshotError", (method) => {
+test("damage to snappy gives some bytes or a SnapshotError", () => {
   const whole = compressed(
-    method,
+    "snappy",
     Buffer.concat([snapshotHeader(), Buffer.alloc(900, "abc"), new Random(1).bytes(90)]),
     400,
   );

@@ -1,12 +1,15 @@
 /**
  * Compression of a whole snapshot file, piece by piece (SnapStream): gzip, or the stream of xerial's snappy-java. That
  * is a 16-byte header, then chunks with an int length and one Snappy block each (google/snappy, format_description.txt).
+ * gzip is the work of the host, beside the event loop. Snappy is fast enough for the slices of the loop.
  */
+
+import { crc32 } from "node:zlib";
 import { snappyUncompressor } from "hysnappy";
-import { Deflate, Inflate } from "pako";
 import snappy from "snappyjs";
 import { messageOf } from "../../../common/errors.ts";
 import type { SnapshotCompression } from "../file-names.ts";
+import type { Job } from "../job.ts";
 import { SNAPSHOT_HEADER_BYTES, SnapshotError } from "./snapshot-format.ts";
 
 /** Passes its results on during the calls. Bytes that were pushed must not change afterwards. */
@@ -30,18 +33,31 @@ const BLOCK_BYTES = 32 * 1024;
 /** Longer blocks are damage. */
 const MAX_BLOCK_BYTES = 4 * 2 ** 20;
 
-/** `isUrgent`: gzip, which takes up to 80 ms per MB, only wraps the bytes. */
-export function compressor(method: SnapshotCompression, output: Output, isUrgent = false): ByteStream {
-  if (method === "none") return { push: output, end: () => {} };
-  if (method === "snappy") return snappyCompressor(output);
-  // The fastest level, because this runs on the event loop.
-  const deflate = new Deflate({ gzip: true, level: isUrgent ? 0 : 1 });
-  deflate.onData = (bytes) => output(bufferOf(bytes));
-  return { push: (bytes) => deflate.push(bytes), end: () => deflate.push(new Uint8Array(0), true) };
+/** Deflate, with no name and no time. */
+const GZIP_HEADER = Buffer.from("1f8b08000000000000ff", "hex");
+const EMPTY_LAST_BLOCK = Buffer.from("0300", "hex");
+
+/** Returns the bytes of the file for the next pieces of its content. */
+export type Compressor = (pieces: Buffer[], isLast: boolean) => Job<Buffer[]>;
+
+export function compressor(method: SnapshotCompression, deflate: (bytes: Buffer) => Job<Buffer>): Compressor {
+  let [size, sum] = [0, 0];
+  return function* (pieces, isLast) {
+    if (method === "none") return pieces;
+    const plain = Buffer.concat(pieces);
+    const head = size > 0 ? [] : [method === "gzip" ? GZIP_HEADER : SNAPPY_HEADER];
+    size += plain.length;
+    if (method === "snappy") return [...head, ...snappyChunks(plain)];
+    sum = crc32(plain, sum);
+    const trailer = Buffer.alloc(8);
+    trailer.writeUInt32LE(sum);
+    trailer.writeUInt32LE(size % 2 ** 32, 4);
+    return [...head, yield* deflate(plain), ...(isLast ? [EMPTY_LAST_BLOCK, trailer] : [])];
+  };
 }
 
 /**
- * Recognizes the method by the first bytes, and passes other input on as it is, with the whole header in its first piece.
+ * Recognizes Snappy by the first bytes, and passes other input on as it is, with the whole header in its first piece.
  * Its calls throw SnapshotError.
  */
 export function decompressor(output: Output): ByteStream {
@@ -52,39 +68,23 @@ export function decompressor(output: Output): ByteStream {
       if (stream !== null) return stream.push(bytes);
       head = head.length === 0 ? bytes : Buffer.concat([head, bytes]);
       if (head.length < SNAPSHOT_HEADER_BYTES) return;
-      const begins = (magic: Buffer) => magic.equals(head.subarray(0, magic.length));
-      if (begins(MAGIC.snappy)) {
+      if (MAGIC.snappy.equals(head.subarray(0, MAGIC.snappy.length))) {
         stream = snappyDecompressor(output);
         head = head.subarray(SNAPPY_HEADER.length);
-      } else stream = begins(MAGIC.gzip) ? gunzip(output) : compressor("none", output);
+      } else stream = { push: output, end: () => {} };
       stream.push(head);
     },
     end: () => stream?.end(),
   };
 }
 
-function gunzip(output: Output): ByteStream {
-  const inflate = new Inflate();
-  inflate.onData = (bytes) => output(bufferOf(bytes));
-  return {
-    push: (bytes) => check(inflate.push(bytes), inflate.msg),
-    end: () => check(inflate.ended, "the stream ends too early"),
-  };
-}
-
-function snappyCompressor(output: Output): ByteStream {
-  output(SNAPPY_HEADER);
-  return {
-    push(bytes) {
-      for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
-        const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES));
-        const length = Buffer.alloc(4);
-        length.writeUInt32BE(block.length);
-        output(Buffer.concat([length, block]));
-      }
-    },
-    end: () => {},
-  };
+function* snappyChunks(bytes: Buffer): Iterable<Buffer> {
+  for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+    const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES));
+    const length = Buffer.alloc(4);
+    length.writeUInt32BE(block.length);
+    yield Buffer.concat([length, block]);
+  }
 }
 
 /** It does not use snappyjs, which can loop for ever on a damaged block. */

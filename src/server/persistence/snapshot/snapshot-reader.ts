@@ -3,10 +3,9 @@ import { OperatingError } from "../../../common/errors.ts";
 import type { Database } from "../../tree/database.ts";
 import { TreeLoader } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
-import type { DiskClient } from "../disk-client.ts";
 import type { SnapshotFile } from "../file-names.ts";
-import type { StorageFailure } from "../storage-facts.ts";
-import { decompressor, MAGIC } from "./compression.ts";
+import { ahead, type Job, type Reader, read, StorageError, wait } from "../job.ts";
+import { type ByteStream, decompressor, MAGIC } from "./compression.ts";
 import {
   isSnapshotHeader,
   MAX_TRAILER_BYTES,
@@ -20,7 +19,7 @@ import {
 
 const CHUNK_BYTES = 2 ** 19;
 
-/** Parses a snapshot, compressed or not, from a stream of chunks directly into a database. */
+/** Parses a snapshot, plain or with Snappy, from a stream of chunks directly into a database. */
 export class SnapshotParser {
   readonly #input = decompressor((bytes) => this.#plain(bytes));
   readonly #loader: TreeLoader;
@@ -77,61 +76,58 @@ export class SnapshotParser {
   }
 }
 
-/**
- * `unusable` says why the file is not a valid snapshot, so that the next older one is tried. `failure`: the disk
- * failed.
- */
+/** `unusable` says why the file is not a valid snapshot, so that the next older one is tried. */
 export type SnapshotVerdict =
   | { readonly type: "whole"; readonly digest: SnapshotDigest | null }
-  | { readonly type: "unusable"; readonly reason: string }
-  | { readonly type: "failed"; readonly failure: StorageFailure };
+  | { readonly type: "unusable"; readonly reason: string };
 
 const UNFINISHED =
   "its end is not that of a complete snapshot (the name of a compressed one must end with .gz or .snappy)";
 
 /** Checks only the first or last bytes, as SnapStream.isValidSnapshot does. */
-export function inspectSnapshot(disk: DiskClient, file: SnapshotFile, done: (verdict: SnapshotVerdict) => void): void {
+export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<SnapshotVerdict> {
+  if (file.size < MIN_SNAPSHOT_BYTES) return { type: "unusable", reason: `it has only ${file.size} bytes` };
   const { offset, mark } = finishedMark(file);
-  if (file.size < MIN_SNAPSHOT_BYTES) return done({ type: "unusable", reason: `it has only ${file.size} bytes` });
-  disk.read("snap", file.name, offset, mark.length, (failure, bytes) => {
-    if (failure !== null) done({ type: "failed", failure });
-    else if (bytes.equals(mark)) done({ type: "whole", digest: null });
-    else
-      done({
-        type: "unusable",
-        reason: file.compression === "none" ? UNFINISHED : "it does not begin as its suffix says",
-      });
-  });
+  if (mark.equals(yield* read(disk, "snap", file.name, offset, mark.length))) return { type: "whole", digest: null };
+  return {
+    type: "unusable",
+    reason: file.compression === "none" ? UNFINISHED : "it does not begin as its suffix says",
+  };
 }
 
-/** Reads the file into the database, parsing each chunk while the next one is read. */
-export function loadSnapshot(
-  disk: DiskClient,
-  file: SnapshotFile,
-  database: Database,
-  done: (verdict: SnapshotVerdict) => void,
-): void {
+/** Reads the file into the database. */
+export function* loadSnapshot(disk: Reader, file: SnapshotFile, database: Database): Job<SnapshotVerdict> {
   const parser = new SnapshotParser(database);
-  let settled = false;
-  const settle = (verdict: SnapshotVerdict): void => {
-    settled = true;
-    done(verdict);
-  };
-  const read = (offset: number): void =>
-    disk.read("snap", file.name, offset, CHUNK_BYTES, (failure, bytes) => {
-      if (settled) return;
-      if (failure !== null) return settle({ type: "failed", failure });
-      const last = bytes.length < CHUNK_BYTES;
-      if (!last) read(offset + CHUNK_BYTES);
-      try {
-        if (bytes.length > 0) parser.push(bytes);
-        if (last) settle({ type: "whole", digest: parser.end() });
-      } catch (error) {
-        if (!(error instanceof OperatingError)) throw error;
-        settle({ type: "unusable", reason: error.message });
-      }
-    });
-  read(0);
+  try {
+    yield* readChunks(disk, file, CHUNK_BYTES, parser);
+    return { type: "whole", digest: parser.end() };
+  } catch (error) {
+    if (!(error instanceof OperatingError)) throw error;
+    return { type: "unusable", reason: error.message };
+  }
+}
+
+/** Passes each chunk on while the next one is read. The host decompresses gzip. @throws SnapshotError */
+export function* readChunks(
+  disk: Reader,
+  { name, compression }: SnapshotFile,
+  chunkBytes: number,
+  to: Pick<ByteStream, "push">,
+): Job {
+  const chunkAt = (offset: number) =>
+    wait<Buffer>((resume) => disk.read("snap", name, offset, chunkBytes, resume, compression === "gzip"));
+  try {
+    let bytes = yield* chunkAt(0);
+    for (let offset = chunkBytes; bytes.length === chunkBytes; offset += chunkBytes) {
+      const next = ahead(chunkAt(offset));
+      to.push(bytes);
+      bytes = yield* next;
+    }
+    if (bytes.length > 0) to.push(bytes);
+  } catch (cause) {
+    if (!(cause instanceof StorageError && cause.failure.code.startsWith("Z_"))) throw cause;
+    throw new SnapshotError(`it cannot be decompressed: ${cause.message}`, { cause });
+  }
 }
 
 function finishedMark({ compression, size }: SnapshotFile): { offset: number; mark: Buffer } {

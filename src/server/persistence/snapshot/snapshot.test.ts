@@ -125,7 +125,7 @@ describe("a snapshot", () => {
     }
 
     function resume(server: StorageHarness): void {
-      server.storage.resumeSnapshot();
+      server.resumeSnapshot();
       server.settle();
     }
 
@@ -365,9 +365,9 @@ describe("formats", () => {
     expect([again.replayed, again.treeState]).toEqual([[], servers[1]!.treeState]);
   });
 
-  test.for(["gzip", "snappy"] as const)("a slice compresses only a part of large nodes with %s", (compression) => {
-    const server = StorageHarness.fresh({ compression });
-    server.logDurably(1, 10, 100_000);
+  test("a slice compresses only a part of large nodes with Snappy, which runs on the event loop", () => {
+    const server = StorageHarness.fresh({ compression: "snappy" });
+    server.logDurably(1, 5, 1_000_000);
     server.msPerLook = 3;
     const before = server.treeState;
     server.storage.snapshot("count");

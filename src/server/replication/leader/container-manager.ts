@@ -1,7 +1,7 @@
 /**
  * Nodes that are removed automatically: containers whose last child was deleted, and TTL nodes that were not changed
- * for their time to live. The primary checks them regularly and submits a deleteContainer for each; prepare checks the
- * conditions again (ContainerManager).
+ * for their time to live. The primary checks them regularly and submits a deleteContainer for each; prepare refuses it
+ * if the node has been changed or created anew since (ContainerManager).
  */
 
 import type { Database } from "../../tree/database.ts";
@@ -18,6 +18,11 @@ export interface ContainerRules {
 /** A check that finds more continues at the next tick, because clients wait while the deletes are prepared. */
 const MAX_PER_TICK = 1000;
 const MAX_CHARACTERS_PER_TICK = 2 ** 20;
+
+interface Removable {
+  readonly path: string;
+  readonly mzxid: number;
+}
 
 export class ContainerManager {
   readonly #database: Database;
@@ -38,19 +43,19 @@ export class ContainerManager {
     this.#isChecking = this.#allowed >= 1;
   }
 
-  /** The next paths of the present check; none if it is complete. `wallMs`: the present time, comparable with mtime. */
-  removable(wallMs: number): string[] {
+  /** The next nodes of the present check; none if it is complete. `wallMs`: the present time, comparable with mtime. */
+  removable(wallMs: number): Removable[] {
     if (!this.#isChecking) return [];
     const { tree } = this.#database;
     const { unusedContainerMs } = this.#rules;
     const most = Math.min(Math.floor(this.#allowed), MAX_PER_TICK);
-    const paths: string[] = [];
+    const nodes: Removable[] = [];
     let characters = 0;
-    const isFull = (): boolean => paths.length >= most || characters >= MAX_CHARACTERS_PER_TICK;
+    const isFull = (): boolean => nodes.length >= most || characters >= MAX_CHARACTERS_PER_TICK;
     const addIfEmpty = (node: Znode): void => {
       if (tree.numChildren(node) > 0) return;
       const path = tree.path(node);
-      paths.push(path);
+      nodes.push({ path, mzxid: tree.mzxid(node) });
       characters += path.length;
     };
     const isOlder = (node: Znode, ms: number): boolean => wallMs - tree.mtime(node) > ms;
@@ -62,8 +67,8 @@ export class ContainerManager {
     this.#database.forEachTtl((node, ttlMs) => {
       if (!isFull() && isOlder(node, ttlMs)) addIfEmpty(node);
     });
-    this.#allowed -= paths.length;
+    this.#allowed -= nodes.length;
     this.#isChecking = isFull() && this.#allowed >= 1;
-    return paths;
+    return nodes;
   }
 }

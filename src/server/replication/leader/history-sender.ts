@@ -1,11 +1,11 @@
 /**
- * Synchronizes one learner's history with the leader's: DIFF, TRUNC, TRUNC+DIFF or SNAP, as decided by
+ * Synchronizes one learner's history with the leader's: DIFF, TRUNC or SNAP, as decided by
  * `spec/ensemble/sync-plan.ts`. The end of the transferred history and the registration for live packets are determined
  * in the same step, so no txn can be committed in between (ZOOKEEPER-3104, -3589). Source: LearnerHandler.syncFollower,
  * queueCommittedProposals.
  */
 import { planSync, planWithin, type SyncPlan } from "../../../../spec/ensemble/sync-plan.ts";
-import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { CommittedLog } from "../committed-log.ts";
 import type { PacketLink } from "../packet-link.ts";
@@ -15,6 +15,8 @@ export type HistoryLink = Pick<PacketLink, "sendBulk" | "sendRaw" | "hold" | "co
 
 /** The tree as a stream in slices (TreeSnapshotter in src/server/tree). */
 export interface SnapshotSlices {
+  /** See Lineage. */
+  readonly epochEnds?: Buffer;
   next(budgetNodes: number): Buffer | null;
   close(): void;
 }
@@ -28,6 +30,8 @@ export interface LogStretch {
 export interface HistorySenderOptions {
   readonly committedLog: CommittedLog;
   lastProcessed(): Zxid;
+  /** Set if the ensemble is known to have none of the learner's txns after this one. */
+  readonly lastShared?: Zxid | undefined;
   /**
    * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if it is not usable.
    * Entries are sent to the learner as committed, so none may be returned before the whole range is known to be
@@ -96,6 +100,15 @@ export class HistorySender {
     this.#snapshot = null;
   }
 
+  /** The data of TRUNC and SNAP, which Apache's learners ignore: long `lastShared` or -1, then the snapshot's `epochEnds`. */
+  #data(epochEnds: Buffer = Buffer.alloc(0)): Buffer | null {
+    const { lastShared = NO_ZXID } = this.#options;
+    if (lastShared === NO_ZXID && epochEnds.length === 0) return null;
+    const data = Buffer.concat([Buffer.alloc(8), epochEnds]);
+    data.writeBigInt64BE(BigInt(lastShared));
+    return data;
+  }
+
   #follow(plan: SyncPlan): void {
     switch (plan.kind) {
       case "DIFF":
@@ -104,7 +117,7 @@ export class HistorySender {
         return this.#rest(plan.after);
       case "TRUNC":
         this.#options.told("TRUNC", plan.upTo);
-        this.#link.sendBulk(PacketType.TRUNC, plan.to);
+        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#data());
         return this.#rest(plan.to);
       default:
         return this.#startSnapshot();
@@ -126,8 +139,8 @@ export class HistorySender {
   #startSnapshot(): void {
     const zxid = this.#options.lastProcessed();
     this.#options.told("SNAP", zxid);
-    this.#link.sendBulk(PacketType.SNAP, zxid);
     this.#snapshot = this.#options.openSnapshot();
+    this.#link.sendBulk(PacketType.SNAP, zxid, this.#data(this.#snapshot.epochEnds));
     // Later txns are sent after the stream. The tree may already contain some of them, but applying them twice is
     // harmless.
     this.#link.hold();
@@ -164,14 +177,13 @@ export class HistorySender {
         }
         if (!decided) {
           const plan = previous === null ? null : planWithin(learnerZxid, [previous, zxid], to);
-          if (plan === null || (plan.kind !== "DIFF" && plan.kind !== "TRUNC")) {
+          if (plan?.kind !== "DIFF") {
             this.#giveUpLog();
             return false;
           }
           decided = true;
           this.#options.told(plan.kind, to);
-          if (plan.kind === "DIFF") this.#link.sendBulk(PacketType.DIFF, to);
-          else this.#link.sendBulk(PacketType.TRUNC, plan.to);
+          this.#link.sendBulk(PacketType.DIFF, to);
         }
         this.#txn(zxid, entry);
         sentUpTo = zxid;

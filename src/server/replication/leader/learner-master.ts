@@ -157,9 +157,12 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
     const learner = this.#learners.get(handler.link.socket);
     assert(learner?.sender === null, "A connected learner is sent one history.");
     const { parts, state, report, counters, charts } = this.world;
+    // An observer master may lag behind its observer.
+    const lastShared = this.chart.matches("leading") ? state.lastUpTo(learnerZxid) : learnerZxid;
     learner.sender = new parts.HistorySender(handler.link, {
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
+      lastShared: lastShared < learnerZxid ? lastShared : undefined,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
       forward: () => {

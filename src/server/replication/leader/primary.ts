@@ -235,9 +235,10 @@ export class Primary implements Upstream {
 
   #removeContainers(): void {
     const { environment, self } = this.#options;
-    for (const path of this.#containers.removable(environment.wallMs())) {
-      const body = new JuteWriter(4 + path.length);
+    for (const { path, mzxid } of this.#containers.removable(environment.wallMs())) {
+      const body = new JuteWriter(12 + path.length);
       body.ustring(path);
+      body.long(mzxid);
       this.submit({
         sessionId: NO_SESSION,
         cxid: 0,

@@ -4,7 +4,6 @@
  * required by ZOOKEEPER-3911, -4394, -4643, -4646, -4685).
  */
 import { counterOf, epochOf, type Zxid } from "../../../../spec/vocabulary.ts";
-import { assert } from "../../../common/assert.ts";
 
 export interface HistoryEntry {
   readonly zxid: Zxid;
@@ -97,7 +96,6 @@ export class LearnerHistory {
    * acknowledged: their acks would precede it, and a later COMMIT would not find them (ZOOKEEPER-4394, -4685).
    */
   logCommitted(): void {
-    assert(this.#loggingUpTo === null, "A history is logged once.");
     const ready = this.#waiting.slice(0, this.#committed);
     this.#waiting = this.#waiting.slice(this.#committed);
     this.#committed = 0;

@@ -1,5 +1,5 @@
 /** What a server concludes at a beat. Most beats see what the one before saw, and keep its conclusions. */
-import { type Comparison, divergenceOf } from "../../../../spec/suspicion/divergence.ts";
+import { type Comparison, divergenceOf, type OwnComparison } from "../../../../spec/suspicion/divergence.ts";
 import { type Outlook, type Peer, statusOf, type Verdict, verdictOf } from "../../../../spec/suspicion/outlook.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
@@ -7,7 +7,7 @@ import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 /** Everything on which the conclusions depend. */
 export interface Observation extends Outlook {
   readonly peers: readonly (Peer & Comparison)[];
-  readonly comparison: Comparison;
+  readonly comparison: OwnComparison;
   readonly beatMs: number;
 }
 

@@ -30,7 +30,7 @@ import { type Assessment, assess, type Observation } from "./assessment.ts";
 
 export interface SuspicionOptions {
   readonly config: ServerConfig;
-  readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite">;
+  readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite" | "backlogBytes">;
   readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
@@ -50,6 +50,9 @@ export interface SuspicionOptions {
 const STALLED_AFTER_MS = 2500;
 /** Fewer than a full disk needs to count as stalled, so that followers whose disks are full too have said so by then. */
 const SLOW_AFTER_BEATS = 2;
+
+/** How far the log may fall behind what the other servers commit, on a disk that has stalled and on a slow one. */
+const MOST_BACKLOG_BYTES = { stalled: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
 
 /** These verdicts end a role or an election, so the chart gets each, even if the one before was the same. */
 const DECISIVE: readonly Verdict["type"][] = ["LEADER_DESERTED", "LEADER_ENDED", "LEADER_APPOINTED", "EPOCH_OVERTAKEN"];
@@ -105,6 +108,7 @@ export class Suspicion {
     const { config, peer, membership, roles, port } = this.#options;
     if (peer.done) return;
     this.#watchDisk();
+    this.#boundBacklog();
     if (!port.hasHeartbeats) return;
     port.beat(() => votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
     this.#watchLinks();
@@ -160,6 +164,18 @@ export class Suspicion {
     const isStalled = this.#writeBeats >= Math.max(BEATS_OF_SILENCE, limit);
     if (isStalled && !this.isDiskStalled) this.chart.send({ type: "DISK_STALLED" });
     else if (this.#writeBeats === 0 && this.isDiskStalled) this.chart.send({ type: "DISK_ANSWERED" });
+  }
+
+  /** A backlog shows that a quorum works without this disk, so this cannot end the roles of all servers. */
+  #boundBacklog(): void {
+    const { storage, peer, roles, report } = this.#options;
+    const bytes = storage.backlogBytes;
+    if (bytes <= MOST_BACKLOG_BYTES[this.isDiskStalled ? "stalled" : "slow"] || !peer.hasTag("established")) return;
+    const message = "The disk does not keep up with the ensemble. This server leaves it until the disk has caught up.";
+    report({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
+    peer.send(
+      roles.leader === null ? { type: "LEADER_LOST", reason: "the disk is too far behind" } : { type: "QUORUM_LOST" },
+    );
   }
 
   #watchLinks(): void {

@@ -143,7 +143,7 @@ export class PrepareChange {
   }
 
   /** Requested by the leader itself when the container seemed to be empty; the condition is checked again. */
-  deleteContainer(path: string, zxid: number): SubTxn | ErrorCode {
+  deleteContainer(path: string, mzxid: number | null, zxid: number): SubTxn | ErrorCode {
     const slash = path.lastIndexOf("/");
     if (slash === -1 || SPECIAL_PATHS.has(path)) return ErrorCode.BADARGUMENTS;
     const parent = this.#records.get(parentPath(path, slash));
@@ -152,6 +152,8 @@ export class PrepareChange {
     if (node.childCount > 0) return ErrorCode.NOTEMPTY;
     const kind = this.#kindOf(node);
     if (kind !== "container" && kind !== "ttl") return ErrorCode.BADVERSION;
+    // The decision was about the committed node with this mzxid, and a write may have been under way.
+    if (mzxid !== null && mzxid !== node.mzxid) return ErrorCode.BADVERSION;
     this.#remove(parent, node, zxid);
     return { type: OpCode.deleteContainer, path };
   }

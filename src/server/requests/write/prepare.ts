@@ -172,8 +172,10 @@ export class Prepare {
       // The leader's own txns that change nothing.
       case OpCode.error:
         return request.cxid === MOVE_CXID ? ErrorCode.SESSIONMOVED : ErrorCode.UNIMPLEMENTED;
-      case OpCode.deleteContainer:
-        return this.#change.deleteContainer(this.#reader.ustring() ?? "", zxid);
+      case OpCode.deleteContainer: {
+        const path = this.#reader.ustring() ?? "";
+        return this.#change.deleteContainer(path, this.#reader.remaining >= 8 ? this.#reader.long() : null, zxid);
+      }
       case OpCode.reconfig:
         return this.#reconfig(request, zxid);
       case OpCode.multi:

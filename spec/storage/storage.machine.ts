@@ -1,0 +1,222 @@
+/**
+ * The life of a server's storage, and which of its jobs may run together. A job begins when its state is entered and is
+ * cancelled when that is left. So snapshot, purge and scrub overlap, and none of them runs while the history is loaded or
+ * replaced. Sources: FileTxnSnapLog, PurgeTxnLog; TigerBeetle's scrubber; decision 14. Diagram: storage.
+ */
+import { assign, setup } from "xstate";
+import { chartActions } from "../chart-actions.ts";
+import type { Zxid } from "../vocabulary.ts";
+import type { StorageFailure } from "./recovery-setup.ts";
+
+interface StorageContext {
+  /** Why the history in the files must not be used; null once they are set aside. */
+  readonly damage: StorageFailure | null;
+  /** Whether a purge was requested and has not ended. */
+  readonly owesPurge: boolean;
+  /** Number of rounds in a row in which the scrubber has found damage. */
+  readonly badRounds: number;
+}
+
+interface RecoveryOrder {
+  /** TRUNC: remove everything after this zxid. */
+  readonly truncateTo: Zxid | null;
+  /** Whether damaged files are set aside. */
+  readonly setsAside: boolean;
+}
+
+export type StorageEvent =
+  | ({ readonly type: "RECOVER" } & RecoveryOrder)
+  | { readonly type: "RECOVERY_ENDED"; readonly damage: StorageFailure | null }
+  /** The tree has proved wrong, and so have the files that it comes from. */
+  | { readonly type: "DISTRUSTED"; readonly damage: StorageFailure }
+  /** The tree in memory is a leader's (SNAP). */
+  | { readonly type: "TREE_RECEIVED" }
+  | { readonly type: "SNAPSHOT_DUE" | "SNAPSHOT_REQUESTED" }
+  /** It is durable, has failed, or must not show the txn that is applied now. */
+  | { readonly type: "SNAPSHOT_ENDED" }
+  | { readonly type: "PURGE_DUE" | "PURGE_ENDED" }
+  | { readonly type: "RESTED" | "FILES_WHOLE" }
+  | { readonly type: "DAMAGE_FOUND"; readonly damage: StorageFailure }
+  /** A new snapshot has every txn that was logged when the damage was found. */
+  | { readonly type: "SNAPSHOT_COVERS" }
+  /** The damaged files are set aside, or an operation has failed. The next round finds what remains. */
+  | { readonly type: "SCRUB_ENDED" }
+  | { readonly type: "CLOSE" | "WRITES_SETTLED" | "FAILED" };
+
+export type StorageJob = "snapshot" | "purge" | "scrub";
+
+export type StorageEffect =
+  | ({ readonly type: "recovery.start" } & RecoveryOrder)
+  | { readonly type: "history.replace" }
+  | { readonly type: "snapshot.write"; readonly isThrottled: boolean }
+  | { readonly type: "purge.start" }
+  | { readonly type: "scrub.verify" | "scrub.setAside" }
+  | { readonly type: "scrub.cover" | "scrub.giveUp"; readonly damage: StorageFailure }
+  | { readonly type: "job.cancel"; readonly job: StorageJob }
+  /** Learners that are being sent the log get a snapshot, or start again. */
+  | { readonly type: "readers.fail" }
+  | { readonly type: "writes.settle" | "disk.abandon" };
+
+/** Each repair keeps a copy of the data. A disk that damages every new copy must not be filled with them. */
+export const MOST_REPAIRS = 3;
+
+const storageSetup = setup({
+  types: {
+    context: {} as StorageContext,
+    events: {} as StorageEvent,
+    tags: {} as "takesTxns" | "writesSnapshot",
+  },
+  actions: chartActions<StorageEffect>(),
+  guards: {
+    damaged: ({ event }) => event.type === "RECOVERY_ENDED" && event.damage !== null,
+    owesPurge: ({ context }) => context.owesPurge,
+    repairsFail: ({ context }) => context.badRounds >= MOST_REPAIRS,
+  },
+});
+
+const cancel = (job: StorageJob) => ({ type: "job.cancel", params: { job } }) as const;
+const takeDamage = storageSetup.assign(({ event }) => ("damage" in event ? { damage: event.damage } : {}));
+const countBadRound = storageSetup.assign({ badRounds: ({ context }) => context.badRounds + 1 });
+
+const recover = {
+  target: "recovering",
+  actions: {
+    type: "recovery.start",
+    params: ({ event: { truncateTo, setsAside } }: { event: RecoveryOrder }) => ({ truncateTo, setsAside }),
+  },
+} as const;
+
+const snapshot = storageSetup.createStateConfig({
+  description: "Fuzzy snapshots of the tree. If one fails, the log only stays longer.",
+  initial: "idle",
+  states: {
+    idle: {
+      description: "No snapshot is being written.",
+      on: { SNAPSHOT_DUE: "throttled", SNAPSHOT_REQUESTED: "requested" },
+    },
+    throttled: {
+      description: "Enough txns have been logged. Nobody waits for this snapshot, so it pauses between its slices.",
+      tags: "writesSnapshot",
+      entry: { type: "snapshot.write", params: { isThrottled: true } },
+      exit: cancel("snapshot"),
+      on: { SNAPSHOT_ENDED: "idle", SNAPSHOT_REQUESTED: "requested" },
+    },
+    requested: {
+      description: "An operator or the scrubber waits for this snapshot, so it runs at full speed.",
+      tags: "writesSnapshot",
+      entry: { type: "snapshot.write", params: { isThrottled: false } },
+      exit: cancel("snapshot"),
+      on: { SNAPSHOT_ENDED: "idle", SNAPSHOT_REQUESTED: {} },
+    },
+  },
+});
+
+const purge = storageSetup.createStateConfig({
+  description: "Removal of the files that no recovery needs.",
+  initial: "idle",
+  states: {
+    idle: { description: "No purge is due.", always: { guard: "owesPurge", target: "removing" } },
+    removing: {
+      description: "Removing old logs, then old snapshots. A purge that is cancelled begins again later.",
+      entry: "purge.start",
+      exit: cancel("purge"),
+      on: { PURGE_ENDED: { target: "idle", actions: assign({ owesPurge: false }) } },
+    },
+  },
+});
+
+const scrub = storageSetup.createStateConfig({
+  description: "Finds damage before a restart needs the files. The tree in memory is a good copy.",
+  initial: "resting",
+  states: {
+    resting: { description: "A pause between two rounds.", on: { RESTED: "verifying" } },
+    verifying: {
+      description: "Reading snapshots and logs slowly, newest first, and checking their checksums.",
+      entry: "scrub.verify",
+      exit: cancel("scrub"),
+      on: {
+        FILES_WHOLE: { target: "resting", actions: assign({ badRounds: 0 }) },
+        DAMAGE_FOUND: [
+          {
+            guard: "repairsFail",
+            target: "resting",
+            description: "New snapshots have not helped, so the damage is only reported.",
+            actions: [countBadRound, { type: "scrub.giveUp", params: ({ event }) => ({ damage: event.damage }) }],
+          },
+          { target: "covering", actions: { type: "scrub.cover", params: ({ event }) => ({ damage: event.damage }) } },
+        ],
+        SCRUB_ENDED: "resting",
+      },
+    },
+    covering: {
+      description: "Starting a new log and writing a snapshot, after which no recovery needs the damaged file.",
+      exit: cancel("scrub"),
+      on: { SNAPSHOT_COVERS: { target: "settingAside", actions: countBadRound }, SCRUB_ENDED: "resting" },
+    },
+    settingAside: {
+      description: "Renaming the damaged file and all older ones, so that those that remain have no gap.",
+      entry: "scrub.setAside",
+      exit: cancel("scrub"),
+      on: { SCRUB_ENDED: "resting" },
+    },
+  },
+});
+
+export const storageMachine = storageSetup.createMachine({
+  id: "storage",
+  context: { damage: null, owesPurge: false, badRounds: 0 },
+  initial: "open",
+  states: {
+    open: {
+      description: "The server may use its disk.",
+      initial: "unloaded",
+      on: {
+        PURGE_DUE: { actions: assign({ owesPurge: true }) },
+        DISTRUSTED: { target: ".unloaded", actions: takeDamage },
+        CLOSE: "closing",
+        FAILED: "failed",
+      },
+      states: {
+        unloaded: {
+          description: "The files have not been read yet, or are damaged. Snapshots and logs stay as they are.",
+          on: { RECOVER: recover },
+        },
+        recovering: {
+          description: "Loading the history, and cutting it for a TRUNC (see the recovery chart).",
+          on: {
+            RECOVERY_ENDED: [
+              { guard: "damaged", target: "unloaded", actions: takeDamage },
+              { target: "ready", actions: takeDamage },
+            ],
+          },
+        },
+        ready: {
+          description: "Txns are appended to the log, and learners may read it.",
+          type: "parallel",
+          tags: "takesTxns",
+          exit: "readers.fail",
+          on: { RECOVER: recover, TREE_RECEIVED: "replacing" },
+          states: { snapshot, purge, scrub },
+        },
+        replacing: {
+          description: "Removing the txns after a leader's tree from the log, and storing that tree as a snapshot.",
+          tags: "takesTxns",
+          entry: "history.replace",
+          exit: cancel("snapshot"),
+          on: { SNAPSHOT_ENDED: "ready", RECOVER: recover },
+        },
+      },
+    },
+    closing: {
+      description: "Writing the txns that have been appended.",
+      entry: "writes.settle",
+      on: { WRITES_SETTLED: "closed", FAILED: "failed" },
+    },
+    closed: { type: "final", description: "Everything is written.", entry: "disk.abandon" },
+    failed: {
+      type: "final",
+      description: "Nothing is written or acknowledged any more. Only a new process may read the disk again.",
+      entry: "disk.abandon",
+    },
+  },
+});

@@ -1,0 +1,22 @@
+import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "../persistence/storage-facts.ts";
+import type { ServerConfig } from "./config.ts";
+
+/** The settings that concern storage. */
+export function storageConfig(config: ServerConfig): StorageConfig {
+  return {
+    ...DEFAULT_STORAGE_CONFIG,
+    epochFiles: !config.standalone,
+    separateLogDir: config.dataLogDir !== config.dataDir,
+    snapCount: config.snapCount,
+    compression: config.snapshotCompression,
+    preAllocSizeBytes: config.preAllocSizeBytes,
+    snapRetainCount: config.snapRetainCount,
+    forceSync: config.forceSync,
+    fsyncWarningThresholdMs: config.fsyncWarningThresholdMs,
+    digestEnabled: config.digestEnabled,
+    autoCreate: config.autoCreate,
+    trustEmptySnapshot: config.trustEmptySnapshot,
+    logsTxns: config.syncEnabled,
+    appliesOnlyCommitted: config.readOnlyModeEnabled && !config.standalone,
+  };
+}
