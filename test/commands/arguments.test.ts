@@ -9,7 +9,7 @@ import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const NAMES = ["server", "start", "cli", "lead", "check-migration", "test", "explain", "version", "help"];
-const DATA_COMMANDS = ["backup", "restore", "inspect", "compare", "cut"];
+const DATA_COMMANDS = ["backup", "restore", "inspect", "compare", "cut", "salvage"];
 
 /** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runTool`. */
 const COMMANDS: readonly (readonly string[])[] = [

@@ -1,9 +1,10 @@
-/** A bit flips in the log of a member (decision 14). */
+/** Damaged and lost files, and whole ones that look so (decision 14). */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect } from "./one-session.ts";
@@ -22,11 +23,11 @@ async function countAt({ address }: ServerProcess): Promise<number> {
   return names.filter((name) => name.startsWith("n")).length;
 }
 
-function flipBit({ filesDir }: ServerProcess): { name: string; bytes: Buffer } {
+function flipBit({ filesDir }: ServerProcess, at = 1000): { name: string; bytes: Buffer } {
   const name = readdirSync(filesDir).find((one) => one.startsWith("log."))!;
   const bytes = readFileSync(join(filesDir, name));
-  bytes[1000]! ^= 1;
-  writeFileSync(join(filesDir, name), bytes.subarray(0, 1001), { flag: "r+" });
+  bytes[at]! ^= 1;
+  writeFileSync(join(filesDir, name), bytes.subarray(0, at + 1), { flag: "r+" });
   return { name, bytes };
 }
 
@@ -55,6 +56,83 @@ for (const others of ["zoetrope", "apache"] as const) {
     expect(await countAt(victim)).toBe(NODES);
   });
 }
+
+test("the last copy of committed txns is kept, and salvage continues from it", { timeout: 120_000 }, async () => {
+  await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
+  const [a, b, c] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
+  await countAt(c);
+  await c.stop();
+  await ensemble.serves();
+  await write(a);
+  await ensemble.killAll();
+  b.wipe();
+  for (const server of [b, c]) server.start();
+  await ensemble.serves();
+  a.start();
+  expect(await a.ended).toBe(1);
+  expect(a.log).toContain("HISTORY_AT_STAKE");
+  const salvage = () =>
+    zoetrope("salvage", a.dataDir, b.dataDir, c.dataDir, "--from", a.dataDir, "--apply", "--servers=3");
+  expect(await salvage()).toMatchObject({ exitCode: 1 });
+  await ensemble.stopAll();
+  expect(await salvage()).toMatchObject({ exitCode: 0 });
+  ensemble.startAll();
+  await ensemble.serves();
+  for (const server of ensemble.servers) expect(await countAt(server)).toBe(NODES);
+});
+
+test("salvage finds the best of the damaged copies, and says what is lost", { timeout: 120_000 }, async () => {
+  await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
+  await write(ensemble.server(1));
+  await ensemble.killAll();
+  for (const server of ensemble.servers) {
+    const log = readdirSync(server.filesDir).find((one) => one.startsWith("log."))!;
+    flipBit(server, readFileSync(join(server.filesDir, log)).indexOf(server.id === 2 ? "/n40" : "/n20"));
+  }
+  ensemble.server(3).wipe();
+  const directories = ensemble.servers.map(({ dataDir }) => dataDir);
+  for (const options of [[], ["--servers=3"]])
+    expect((await zoetrope("salvage", directories[0]!, "--apply", ...options)).output).toContain("would split");
+  const { output } = await zoetrope("salvage", ...directories);
+  expect(output).toContain(`continues from ${directories[1]}`);
+  expect(output).toMatch(/Lost: the txns of .* after 0x\w+29, up to 0x\w+34/);
+  expect(await zoetrope("salvage", ...directories, "--apply", "--servers=3")).toMatchObject({ exitCode: 0 });
+  ensemble.startAll();
+  await ensemble.serves();
+  for (const server of ensemble.servers) expect(await countAt(server)).toBe(40);
+});
+
+test.skipIf(apacheClassPath === null)(
+  `two epochs with the digests of another charset are no damage${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
+  { timeout: 180_000 },
+  async () => {
+    await using ensemble = await startEnsemble({
+      servers: 3,
+      kind: "apache",
+      start: false,
+      settings: ["preAllocSize=64"],
+    });
+    for (const server of ensemble.servers)
+      server.wrap = (launch) => ({ ...launch, env: { ...launch.env, _JAVA_OPTIONS: "-Dfile.encoding=US-ASCII" } });
+    for (const [index, kind] of (["apache", "apache", "zoetrope", "zoetrope"] as const).entries()) {
+      for (const server of ensemble.servers) server.kind = kind;
+      ensemble.startAll();
+      await ensemble.serves();
+      await using zk = connect(ensemble.addresses);
+      await zk.create(`/n${index}-café`);
+      await zk.close();
+      expect(await countAt(ensemble.server(1))).toBe(index + 1);
+      if (index === 0)
+        expect(
+          (await zoetrope("salvage", ...ensemble.servers.map(({ dataDir }) => dataDir), "--apply", "--servers=3"))
+            .output,
+        ).toContain("Stop it first");
+      await ensemble.killAll();
+    }
+    expect(ensemble.logs).toContain("code=DIGEST_MISMATCH");
+    expect(ensemble.logs).not.toContain("code=DAMAGED");
+  },
+);
 
 test("a running server finds a flipped bit, and later starts from its own files", { timeout: 60_000 }, async () => {
   await using ensemble = await startEnsemble({ servers: 1, settings: ["tickTime=200", "preAllocSize=64"] });
