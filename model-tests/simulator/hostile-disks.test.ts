@@ -16,14 +16,14 @@ describe.for(Object.entries(runs))("%s", ([, run]) => {
 test.for([
   {
     rule: "a DIFF may skip the end of an epoch",
-    run: "damagedFiles",
+    run: "damage",
     file: "src/server/persistence/log/log-reader.js",
     before: "previous === last",
     after: "true",
   },
   {
     rule: "a replay may skip the end of an epoch",
-    run: "damagedFiles",
+    run: "damage",
     file: "src/server/persistence/log/log-replay.js",
     before: "skipsTxns ||",
     after: "",
@@ -42,14 +42,17 @@ test.for([
     before: "lacksSector(tail, length)",
     after: "false",
   },
-] as const)("the runs fail if $rule", { timeout: 300_000 }, async (mutant) => {
+] as const)("generated checks fail if $rule", { timeout: 300_000 }, async (mutant) => {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-mutant-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const name of ["node_modules", "package.json"]) symlinkSync(inCheckout(name), join(directory, name));
   copyBuildWith(mutant, join(directory, "build"), ["spec", "src", "model-tests"]);
-  const edited: typeof runs = await import(join(directory, "build/model-tests/simulator/hostile-disks.js"));
+  const load = (path: string) => import(join(directory, `build/model-tests/${path}.js`));
+  const edited = { ...(await load("simulator/hostile-disks")), ...(await load("models/storage-search")) };
   const campaign = async () => {
-    for (let seed = 1; seed <= 100; seed++) await edited[mutant.run](seed);
+    for (let seed = 1; seed <= 30; seed++) await edited[mutant.run](seed);
   };
-  await expect(campaign()).rejects.toThrow(/has lost|counts as damaged|Not all serve|is damaged at/);
+  await expect(campaign()).rejects.toThrow(
+    /has a gap|tree never existed|has lost|has deleted|Not all serve|is damaged at/,
+  );
 });

@@ -12,9 +12,8 @@ import { World } from "./world.ts";
 
 const SETTINGS = {
   preAllocSize: [4],
-  commitLogCount: [1, 2, 500],
-  snapCount: [10, 1000, 1000],
-  snapshotSizeFactor: [0, 0, 0.33],
+  commitLogCount: [1, 1, 2, 500],
+  snapCount: [10, 1000, 1000, 1000],
 };
 
 class Run {
@@ -31,19 +30,19 @@ class Run {
     const config = Object.entries(SETTINGS)
       .map(([key, values]) => `${key}=${this.random.pick(values)}`)
       .join("\n");
-    this.world = new World({ seed, servers: 3, tickTimeMs: 200, config });
+    this.world = new World({ seed, servers: 3, tickTimeMs: this.random.pick([200, 2000]), config });
     this.victim = this.random.pick(this.world.servers);
   }
 
-  /** In each round, one server is away, or none. The others may restart, and take some writes. */
-  async rounds(between: () => void): Promise<void> {
+  /** In each round, one server is away, or none. The others may restart, and take some writes. `lags`: for how many rounds it may stay away. */
+  async rounds(lags: readonly number[], between: () => void): Promise<void> {
     const { world, random } = this;
     let absent: SimServer | undefined;
     // Each run has its own rates, so that in some a server lives through many epochs (swarm testing).
     const restarts = new Map(
-      world.servers.map((server) => [server, random.pick([0, server === this.victim ? 0.3 : 1])]),
+      world.servers.map((server) => [server, random.pick(server === this.victim ? [0, 0, 0.3] : [0, 0.3, 1])]),
     );
-    const awayRounds = random.int(1, 3);
+    const awayRounds = random.pick(lags);
     const candidates = random.chance(0.3)
       ? [...world.servers, undefined]
       : world.servers.filter((it) => it !== this.victim);
@@ -52,6 +51,8 @@ class Run {
       if (round % awayRounds === 0 && round > 0) absent = random.pick(candidates.filter((it) => it !== absent));
       for (const server of world.servers)
         if (server.running && (server === absent || random.chance(restarts.get(server)!))) server.crash(false);
+      // A leader outlasts a quick restart of its last follower, but not a slow one.
+      await world.run(random.pick([0, 0, 1500]));
       between();
       for (const server of world.servers) if (!server.running && server !== absent) server.start();
       await world.run(700);
@@ -59,7 +60,9 @@ class Run {
       await world.run(150);
     }
     for (const server of world.servers) if (!server.running) server.start();
-    await world.run(4000);
+    await world.run(3000);
+    this.write();
+    await world.run(1000);
   }
 
   write(): void {
@@ -89,20 +92,18 @@ const codesOf = ({ reports }: World, { id }: SimServer) =>
 export async function damagedFiles(seed: number): Promise<void> {
   const run = new Run(seed);
   const { world, random, victim, volumes } = run;
-  await run.rounds(() => {
+  // Obvious damage hides subtle damage, so most runs have only one kind.
+  const kinds = random.shuffled(["removed", "shortened", "flipped", "older"] as const).slice(0, random.pick([1, 1, 4]));
+  await run.rounds([1, 2, 2, 3], () => {
     for (const { name, server } of world.serving()) expectIn(server!.database, run.acknowledged, name);
     const area = random.pick(["log", "log", "snap"] as const);
     const files = [...victim.disk.files(area)].filter(([name]) => /^(log|snapshot)\./.test(name));
-    if (files.length === 0 || random.chance(0.6)) return;
+    if (files.length === 0 || random.chance(0.4)) return;
     const [name, content] = random.pick(random.chance(0.7) ? files.slice(-3) : files);
     const at = random.below(content.findLastIndex((byte) => byte !== 0) + 1);
     const flipped = content.map((byte, index) => (index === at ? byte ^ 4 : byte));
-    const damaged = random.pick([
-      undefined,
-      content.subarray(0, at),
-      flipped,
-      random.pick(volumes).files(area).get(name),
-    ]);
+    const older = random.pick(volumes).files(area).get(name);
+    const damaged = { removed: undefined, shortened: content.subarray(0, at), flipped, older }[random.pick(kinds)];
     if (damaged === undefined) victim.disk.remove(area, name);
     else victim.disk.put(area, name, Buffer.from(damaged));
   });
@@ -118,13 +119,15 @@ export async function oldVolumes(seed: number): Promise<void> {
   const served = new Map(
     world.servers.flatMap((server) => (server === victim ? [] : [[server, new Set<string>()] as const])),
   );
-  await run.rounds(() => {
-    // A server that forgets its promise can give one epoch two leaders. Zxids then no longer tell txns apart.
+  await run.rounds([1, 1, 2], () => {
+    // A server that forgets its promise can give one epoch two leaders. Zxids then no longer tell txns apart,
+    // and only the files must keep them.
     const epochs = world.reports.flatMap(({ report }) => (report.message === "leading" ? report.data!["epoch"] : []));
-    if (new Set(epochs).size < epochs.length) return;
     for (const [{ disk, name }, paths] of served) {
       const { database } = StorageHarness.started(disk.clone());
-      expectIn(database, paths, name);
+      if (new Set(epochs).size === epochs.length) expectIn(database, paths, name);
+      const stored = Buffer.concat([...disk.files("log").values(), ...disk.files("snap").values()]);
+      for (const path of paths) assert(stored.includes(`${path}\0`), `${name} has deleted ${path}.`);
       for (const path of acknowledged) if (database.tree.get(path) !== undefined) paths.add(path);
     }
     if (random.chance(0.7)) return;

@@ -360,9 +360,9 @@ describe("under a lasting fault of the disk", () => {
 
   test("the syncs of a follower that joins do not grow with the tree", async () => {
     const syncs = [0, 0];
-    for (const [at, megabytes] of [1, 10].entries()) {
+    for (const [at, megabytes] of [10, 20].entries()) {
       const { world, leader, followers } = await written({
-        config: "preAllocSize=4\ncommitLogCount=1\nsnapshotSizeFactor=-1",
+        config: "preAllocSize=4\ncommitLogCount=1",
       });
       const victim = followers[0]!;
       victim.crash(false);

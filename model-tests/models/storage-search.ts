@@ -1,0 +1,260 @@
+/**
+ * Searches the real Storage. Each script starts jobs that overlap. At every operation of the disk, the power fails, the
+ * process dies, or the operation does; and after the script, each file is damaged in each way.
+ *
+ * - Crashes and errors alone never count as damage, and lose nothing that was acknowledged.
+ * - Whatever has happened to a file, a server that starts has everything that it knew to be committed.
+ * - What a running server reads from its files for a learner has no gap.
+ */
+import assert from "node:assert/strict";
+import { counterOf, type Epoch, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
+import { logName } from "../../src/server/persistence/file-names.ts";
+import { lengthWithoutZeros } from "../../src/server/persistence/log/log-format.ts";
+import type { StorageFact } from "../../src/server/persistence/storage-facts.ts";
+import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
+import { Random } from "../../src/testing/random.ts";
+import { createTxn, StorageHarness, treeAfter } from "../../src/testing/support/storage-harness.ts";
+
+const WEIGHTS = { write: 8, commit: 4, snapshot: 3, purge: 2, scrub: 1, epoch: 3, restart: 2, trunc: 1, snap: 1 };
+const STEPS = 24;
+
+/** One server's script. It yields before each operation of the disk. */
+class Script {
+  readonly disk: FakeDisk;
+  /** The history, and while it is being cut or replaced, the one before. */
+  histories: Txn[][] = [[]];
+  acknowledged = ZERO_ZXID;
+  committed = ZERO_ZXID;
+  promised = 0 as Epoch;
+  readonly #random: Random;
+  #server!: StorageHarness;
+  #last = ZERO_ZXID;
+
+  constructor(seed: number) {
+    this.#random = new Random(seed);
+    this.disk = new FakeDisk({ random: new Random(-seed) });
+  }
+
+  get hasFailed(): boolean {
+    return this.#server.failure !== undefined;
+  }
+
+  *run(): Generator<void> {
+    yield* this.restart();
+    yield* this.epoch();
+    for (let step = 0; step < STEPS; step++) {
+      yield* this[this.#random.weighted(WEIGHTS)]() ?? [];
+      for (let left = this.#random.below(6); left > 0 && this.disk.pending > 0; left--) yield* this.#step();
+    }
+    for (let round = 0; round < 2; round++) {
+      this.commit();
+      while (this.disk.pending > 0) yield* this.#step();
+    }
+  }
+
+  write(isLogged = true): undefined {
+    for (let left = this.#random.int(1, 3); left > 0; left--) {
+      this.#last = (Math.max(this.#last, makeZxid(this.promised, 0)) + 1) as Zxid;
+      const { txn, entry } = createTxn(
+        this.#last,
+        this.#random.pick([0, 60, 700, 3000]),
+        this.histories[0]!.length + 1,
+      );
+      this.histories[0]!.push(txn);
+      if (isLogged) this.#server.storage.append(txn.zxid, entry);
+      this.#server.database.apply(txn);
+    }
+    this.#server.storage.flush();
+  }
+
+  commit(): undefined {
+    this.committed = this.#last;
+    this.#server.storage.markCommitted(this.committed);
+    this.#server.storage.flush();
+  }
+
+  /** A server takes snapshots only of what is committed. */
+  snapshot(): undefined {
+    this.commit();
+    this.#server.storage.snapshot("count");
+  }
+
+  purge(): undefined {
+    this.#server.storage.purge();
+  }
+
+  scrub(): undefined {
+    for (let step = 0; step < 20; step++) this.#server.storage.scrub();
+  }
+
+  *epoch(): Generator<void> {
+    const epoch = (this.promised + 1) as Epoch;
+    for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
+      yield* this.#until("EPOCH_WRITTEN", () => this.#server.storage.writeEpoch(kind, epoch));
+      this.promised = epoch;
+    }
+  }
+
+  *restart(): Generator<void> {
+    this.disk.interrupt();
+    this.disk.kill();
+    this.#server = new StorageHarness(this.disk, {
+      snapRetainCount: 2,
+      compression: this.#random.pick(["none", "none", "gzip"]),
+    });
+    this.#server.msPerLook = 20;
+    yield* this.#until("RECOVERED", () => this.#server.storage.recover());
+    this.#endAt(this.#server.lastZxid as Zxid);
+    this.committed = Math.min(this.committed, this.#last) as Zxid;
+  }
+
+  *trunc(): Generator<void> {
+    const zxid = yield* this.#dropUncommitted();
+    yield* this.#until("RECOVERED", () => this.#server.storage.truncate(zxid));
+    this.#endAt(zxid);
+  }
+
+  *snap(): Generator<void> {
+    const zxid = yield* this.#dropUncommitted();
+    const { database, storage } = this.#server;
+    this.histories.unshift(this.histories[0]!.filter((txn) => txn.zxid <= zxid));
+    database.clear();
+    for (const txn of this.histories[0]!) database.apply(txn);
+    this.#last = zxid;
+    if (this.#random.chance(0.7)) this.write(false);
+    yield* this.#until("SNAPSHOT_TAKEN", () => storage.snapshot("sync"));
+    this.#endAt(this.#last);
+    this.committed = this.#last;
+  }
+
+  /** A new leader has only what is committed, which includes whatever a snapshot shows. */
+  *#dropUncommitted(): Generator<void, Zxid> {
+    while (!this.#server.storage.isQuiet) yield* this.#step();
+    yield* this.epoch();
+    this.acknowledged = this.committed;
+    return this.committed;
+  }
+
+  #endAt(zxid: Zxid): void {
+    this.histories = [this.histories[0]!.filter((txn) => txn.zxid <= zxid)];
+    this.#last = zxid;
+    this.acknowledged = zxid;
+  }
+
+  *#until(type: StorageFact["type"], start: () => void): Generator<void> {
+    const before = this.#server.last(type);
+    start();
+    while (this.#server.last(type) === before) yield* this.#step();
+  }
+
+  *#step(): Generator<void> {
+    yield;
+    const server = this.#server;
+    const before = server.last("LOG_APPENDED");
+    assert(this.disk.step(), `storage waits for nothing: ${server.failure}`);
+    const appended = server.last("LOG_APPENDED");
+    if (appended !== before) this.acknowledged = appended!.upTo;
+    server.storage.scrub();
+  }
+}
+
+/** What is wrong with a server that has started, if it should have reached `least`. */
+function wrongWith(
+  { lastZxid, treeState, failure }: StorageHarness,
+  { histories }: Script,
+  least: Zxid,
+): string | null {
+  if (lastZxid === undefined) return `it does not start: ${failure}`;
+  if (lastZxid < least) return `it lacks ${epochOf(least)}.${counterOf(least)}`;
+  const isPrefix = histories.some((txns) => treeAfter(txns.filter(({ zxid }) => zxid <= lastZxid)) === treeState);
+  return isPrefix ? null : "its tree never existed";
+}
+
+function expectRecovery(script: Script, fault: "crash" | "kill", seed: number, where: string): void {
+  const disk = script.disk.clone(new Random(seed), { withPending: true });
+  disk[fault]();
+  const server = StorageHarness.started(disk);
+  const wrong = wrongWith(server, script, script.acknowledged);
+  assert(wrong === null, `${fault} ${where}: ${wrong}`);
+  assert(server.last("RECOVERED")!.acceptedEpoch >= script.promised, `${fault} ${where}: a promise is lost`);
+}
+
+export function crashes(seed: number): void {
+  const script = new Script(seed);
+  let operation = 0;
+  for (const _ of script.run()) {
+    for (const [index, fault] of (["kill", "crash", "crash", "crash"] as const).entries())
+      expectRecovery(script, fault, seed + 4 * operation + index, `at operation ${operation}`);
+    operation++;
+  }
+  assert(operation > 30);
+}
+
+export function errors(seed: number): void {
+  const operations = [...new Script(seed).run()].length;
+  for (let failing = 0; failing < operations; failing++) {
+    const script = new Script(seed);
+    let operation = 0;
+    script.disk.fault = () => (operation++ === failing ? { code: "EIO", torn: true } : null);
+    for (const _ of script.run()) if (script.hasFailed) break;
+    expectRecovery(script, "crash", failing, `after an error of operation ${failing}`);
+  }
+}
+
+function* damagesOf(content: Buffer, older: readonly Buffer[], random: Random): Generator<[string, Buffer | null]> {
+  yield ["removed", null];
+  for (const version of older) yield [`replaced by its version of ${lengthWithoutZeros(version)} bytes`, version];
+  const used = lengthWithoutZeros(content);
+  for (const at of used === 0 ? [] : [0, used - 1, random.below(used), random.below(used)]) {
+    yield [`shortened to ${at} bytes`, content.subarray(0, at)];
+    yield [`flipped at ${at}`, Buffer.from(content).fill(content[at]! ^ 16, at, at + 1)];
+    const sector = at - (at % 512);
+    yield [`without the sector at ${sector}`, Buffer.from(content).fill(0, sector, Math.min(sector + 512, used))];
+  }
+}
+
+/** What is wrong with the txns that this server would send to learners, if one lags to the start of each log. */
+function wrongWithDiffs(server: StorageHarness, { histories }: Script): string | null {
+  const history = histories[0]!.map(({ zxid }) => zxid);
+  for (const name of server.names("log")) {
+    const at = history.findIndex((zxid) => logName(zxid) === name);
+    if (at === -1) continue;
+    const sent: Zxid[] = [];
+    server.storage.readLog(history[at]!, history.at(-1)!, { entry: (zxid) => sent.push(zxid) > 0, end: () => {} });
+    server.settle();
+    if (sent.length > 0 && sent.join() !== history.slice(at).join()) return `the DIFF from ${name} has a gap`;
+  }
+  return null;
+}
+
+export function damage(seed: number): void {
+  const script = new Script(seed);
+  const versions = new Map<string, Buffer[]>();
+  const files = () =>
+    (["log", "snap"] as const).flatMap((area) => [...script.disk.files(area)].map((file) => [area, ...file] as const));
+  for (const _ of script.run()) {
+    for (const [, name, content] of files()) {
+      const known = versions.get(name) ?? [];
+      if (!known.at(-1)?.equals(content)) versions.set(name, [...known, content]);
+    }
+  }
+  assert(versions.has(COMMIT_MARK_FILE));
+  const running = StorageHarness.started(script.disk.clone());
+  let noticed = 0;
+  for (const [area, name, content] of files()) {
+    for (const [how, damaged] of damagesOf(content, versions.get(name) ?? [], new Random(seed))) {
+      const disk = script.disk.clone();
+      if (damaged === null) disk.remove(area, name);
+      else disk.put(area, name, damaged);
+      running.disk.restore(disk);
+      const server = StorageHarness.started(disk);
+      const starts = server.failure === undefined;
+      if (!starts) noticed++;
+      const wrong = wrongWithDiffs(running, script) ?? (starts ? wrongWith(server, script, script.committed) : null);
+      assert(wrong === null, `${name} ${how}: ${wrong}`);
+    }
+  }
+  assert(noticed > 0);
+}
