@@ -1,6 +1,5 @@
 /** What a server would find at its start. The server's own recovery decides that, on a disk that ignores all changes. */
 
-import { setTimeout as passes } from "node:timers/promises";
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
@@ -73,22 +72,6 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
   });
   const failure = fact.type === "STORAGE_FAILED" ? fact : null;
   return { failure, reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID, warnings };
-}
-
-/** Time until a server that writes to the log has completed a txn. */
-const LOOK_AGAIN_MS = 300;
-
-/** For a directory whose server may be running: a log that grows while it is read looks damaged, but at another place each time. */
-export async function verdictWhileRunning(
-  directory: DataDirectory,
-  config: StorageConfig,
-): Promise<Verdict & { readonly grows: boolean }> {
-  const verdict = await verdictOn(directory, config);
-  if (verdict.failure === null) return { ...verdict, grows: false };
-  await passes(LOOK_AGAIN_MS);
-  const again = await verdictOn(directory, config);
-  const grows = again.failure === null || again.reach > verdict.reach;
-  return { ...again, grows, failure: grows ? null : again.failure };
 }
 
 /** The complete txns in the logs after `reach`; null if there are none, though a part of one may be there. */

@@ -14,7 +14,7 @@ import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
 import { storageConfig } from "../../server/config/storage-config.ts";
 import { openDirectory } from "../backup/commands/places.ts";
-import { verdictWhileRunning } from "../backup/damage.ts";
+import { verdictWhileRunning } from "../backup/commands/running-server.ts";
 import { Refusal } from "../backup/refusal.ts";
 
 /** The lists are of sentences. */

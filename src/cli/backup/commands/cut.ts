@@ -6,11 +6,12 @@ import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
 import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
-import { txnsAfter, type Verdict, verdictWhileRunning } from "../damage.ts";
+import { txnsAfter, type Verdict } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { setAsideAfter } from "../set-aside.ts";
-import { asideDirs, beginHistoryIn, historyOf, openDirectory, refuseOpenLog, settingsOf } from "./places.ts";
+import { asideDirs, beginHistoryIn, historyOf, openDirectory, settingsOf } from "./places.ts";
+import { refuseOpenLog, verdictWhileRunning } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",

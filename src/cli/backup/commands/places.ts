@@ -2,16 +2,7 @@
  * Finds the files that an operator's argument refers to: a zoo.cfg, a data directory, a backup, its version-2, or a
  * single log or snapshot.
  */
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  realpathSync,
-  type Stats,
-  statSync,
-} from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, type Stats, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
@@ -72,26 +63,6 @@ export function settingsOf(given: string, { snap }: DiskDirs): StorageConfig {
     ...DEFAULT_STORAGE_CONFIG,
     epochFiles: existsSync(join(snap, "currentEpoch")) && existsSync(join(snap, "..", "myid")),
   };
-}
-
-/** Apache ZooKeeper takes no lock. Linux shows its open log, if it runs here and this user may see that. @throws Refusal */
-export function refuseOpenLog({ log }: DiskDirs): void {
-  const prefix = join(realpathSync(log), "log.");
-  const others = visible(() => readdirSync("/proc")).filter((name) => Number(name) > 0 && Number(name) !== process.pid);
-  for (const pid of others) {
-    const descriptors = visible(() => readdirSync(`/proc/${pid}/fd`));
-    const paths = descriptors.flatMap((fd) => visible(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]));
-    const open = paths.find((path) => path.startsWith(prefix));
-    if (open !== undefined) throw new Refusal(`Process ${pid} has ${open} open. Stop it first.`);
-  }
-}
-
-function visible(look: () => string[]): string[] {
-  try {
-    return look();
-  } catch {
-    return [];
-  }
 }
 
 /** Begins a new history in a server's own directory. `like`: a file of that server, which may run as another user. */

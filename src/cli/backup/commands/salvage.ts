@@ -13,7 +13,8 @@ import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
 import { lastKnownIn, type Verdict, verdictOn } from "../damage.ts";
 import { finished } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
-import { beginHistoryIn, historyOf, openDirectory, refuseOpenLog, settingsOf } from "./places.ts";
+import { beginHistoryIn, historyOf, openDirectory, settingsOf } from "./places.ts";
+import { refuseOpenLog } from "./running-server.ts";
 
 export const salvageCommandLine = commandLine(
   "zoetrope salvage",
