@@ -104,11 +104,13 @@ export class Recovery {
   /** Each effect is a job that ends with the chart's next event. */
   #perform(effect: RecoveryEffect): void {
     const chart = this.#chart;
+    // A log that vanishes after it was listed is as lost as one that was missing before.
+    const isDamage = (error: StorageError): boolean =>
+      error instanceof DamageError || (effect.type === "recovery.replay" && error.failure.code === "ENOENT");
     run(
       this.#jobOf(effect),
       (event) => event !== null && chart.send(event),
-      (error) =>
-        chart.send({ type: error instanceof DamageError ? "DATA_REFUSED" : "DISK_FAILED", failure: error.failure }),
+      (error) => chart.send({ type: isDamage(error) ? "DATA_REFUSED" : "DISK_FAILED", failure: error.failure }),
     );
   }
 
