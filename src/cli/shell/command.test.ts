@@ -75,5 +75,5 @@ test("a terminal gets no control characters from a node, and a pipe gets its dat
   const output = Object.assign(new PassThrough(), { isTTY: true });
   const io = { input: Readable.from([]), output, errors: output, terminal: false };
   await runCli(["-server", ensemble.connectString, "get", "/a"], io);
-  expect(String(output.read())).toContain("\\u001b[2J\nb\n");
+  expect((await output.end().toArray()).join("")).toContain("\\u001b[2J\nb\n");
 });

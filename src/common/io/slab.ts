@@ -46,3 +46,10 @@ export class SlabPool {
     return this.#free.length;
   }
 }
+
+/** A copy with memory of its own. One by `Buffer.from` would keep Node's whole pool alive, which has 64 KB in Node 26. */
+export function unpooledCopy(bytes: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  bytes.copy(copy);
+  return copy;
+}

@@ -4,6 +4,7 @@
  * would cause frequent full garbage collections.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { unpooledCopy } from "../../common/io/slab.ts";
 
 const SLAB_BYTES = 64 * 1024;
 /** Longer entries have their own memory, since they would waste the rest of too many slabs. */
@@ -29,7 +30,7 @@ export class EntryMemory {
   /** Returns a copy of `entry` that is valid until `forget` reaches its zxid. */
   keep(zxid: Zxid, entry: Buffer): Buffer {
     const size = entry.length;
-    if (size > MAX_ENTRY_BYTES) return Buffer.from(entry);
+    if (size > MAX_ENTRY_BYTES) return unpooledCopy(entry);
     if (this.#memory.length - this.#used < size) this.#next();
     const at = this.#used;
     this.#memory.set(entry, at);

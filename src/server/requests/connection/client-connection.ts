@@ -1,7 +1,7 @@
 import type { Id, SessionId } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import type { Effects, RemoteAddress, SocketId } from "../../../common/io/inputs-and-effects.ts";
-import type { Slab } from "../../../common/io/slab.ts";
+import { type Slab, unpooledCopy } from "../../../common/io/slab.ts";
 import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
@@ -214,7 +214,7 @@ export class ClientConnection {
       return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
     if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
-    this.#setAside(isShort ? Buffer.from(part) : part, null);
+    this.#setAside(isShort ? unpooledCopy(part) : part, null);
   }
 
   #setAside(chunk: Buffer, slab: Slab | null): void {
