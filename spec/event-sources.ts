@@ -154,6 +154,7 @@ export const TRANSFER_EVENTS: Sources<TransferEvent> = {
   SUCCESSOR_ACKED: "wire",
   SUCCESSOR_VOTED: "wire",
   SUCCESSOR_LOST: "wire",
+  SUCCESSOR_UNREACHABLE: "wire",
   LEADERSHIP_LOST: "inside",
   ELECTION_BEGUN: "inside",
   LEADER_FOUND: "inside",
@@ -173,6 +174,8 @@ export const SERVING_EVENTS: Sources<ServingEvent> = {
 export const FORWARDED_WRITE_EVENTS: Sources<ForwardedWriteEvent> = {
   WRITE_QUEUED: "wire",
   SYNC_QUEUED: "wire",
+  MOVE_QUEUED: "wire",
+  MOVE_CONFIRMED: "wire",
   LEADER_PRESENT: "inside",
   LEADER_LOST: "inside",
   EPOCH_CHANGED: "inside",
@@ -287,15 +290,16 @@ export const CONTENDER_EVENTS: Sources<ContenderEvent> = {
 export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
   NO_LEADER: "inside",
   LEADER_WORKS: "wire",
-  LEADER_MISSED: "clock",
-  LEADER_DESERTED: "wire",
-  LEADER_APPOINTED: "wire",
+  LEADER_SUSPECTED: "clock",
+  LEADER_CLAIMED: "wire",
+  CANDIDATE_FOUND: "wire",
   LEADER_ENDED: "wire",
   EPOCH_OVERTAKEN: "wire",
   OTHER_HISTORY: "wire",
   HISTORY_ELSEWHERE: "wire",
-  DISK_STALLED: "clock",
-  DISK_ANSWERED: "disk",
+  WRITE_WAITS: "clock",
+  WRITE_ENDED: "disk",
+  DISK_FULL: "disk",
 };
 
 export const STORAGE_EVENTS: Sources<StorageEvent> = {

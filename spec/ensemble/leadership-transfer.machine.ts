@@ -43,7 +43,10 @@ export type TransferEvent =
    */
   | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean; readonly connected: boolean }
   | { readonly type: "SUCCESSOR_VOTED" }
+  /** The successor no longer follows. */
   | { readonly type: "SUCCESSOR_LOST" }
+  /** Its election connection has ended or is silent. */
+  | { readonly type: "SUCCESSOR_UNREACHABLE" }
   | { readonly type: "LEADERSHIP_LOST" }
   /** This server has begun the election too. */
   | { readonly type: "ELECTION_BEGUN" }
@@ -74,7 +77,7 @@ const transferSetup = setup({
     context: {} as TransferContext,
     events: {} as TransferEvent,
     input: {} as TransferInput,
-    tags: {} as "underWay",
+    tags: {} as "underWay" | "keepsVote" | "stopping",
   },
   actions: chartActions<TransferEffect>(),
   guards: {
@@ -176,7 +179,7 @@ const transfer = transferSetup.createStateConfig({
           states: {
             connected: {
               description: "If the successor's election connection ends, the successor has failed.",
-              on: { SUCCESSOR_LOST: successorLost },
+              on: { SUCCESSOR_UNREACHABLE: successorLost },
             },
             unconnected: { description: "The successor has no election connection yet. It opens one to vote." },
           },
@@ -193,6 +196,7 @@ const transfer = transferSetup.createStateConfig({
         settling: {
           description:
             "The successor's vote is kept until this server can count it. An Apache server would repeat it too late.",
+          tags: "keepsVote",
           exit: "vote.deliver",
           on: { ELECTION_BEGUN: "electing" },
         },
@@ -217,6 +221,7 @@ const shutdown = transferSetup.createStateConfig({
     },
     stopping: {
       description: "The server stops at once if this takes too long, or if it is told to stop again.",
+      tags: "stopping",
       initial: "awaitingLeader",
       after: { stopLimit: "#stopped" },
       on: {

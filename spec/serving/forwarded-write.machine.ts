@@ -1,5 +1,5 @@
 /**
- * A write or a sync on the server of its client, while leaders come and go (decision 9). Diagram: forwarded-write.
+ * A write, a sync or a move on the server of its client, while leaders come and go (decision 9). Diagram: forwarded-write.
  *
  * Compiled to one integer per request. An event that a state does not list does not concern that request. Difference
  * from Apache ZooKeeper, which closes every connection when a role ends: here a write outlives its leader.
@@ -11,6 +11,9 @@ export type ForwardedWriteEvent =
   /** The request has its place in the order of its session. */
   | { readonly type: "WRITE_QUEUED" }
   | { readonly type: "SYNC_QUEUED" }
+  /** The client has been told that its session lives, before the move to this connection is committed. */
+  | { readonly type: "MOVE_QUEUED" }
+  | { readonly type: "MOVE_CONFIRMED" }
   /** Follows at once if this server has a leader. */
   | { readonly type: "LEADER_PRESENT" }
   /** The role has ended, or is about to end. */
@@ -93,10 +96,14 @@ export const forwardedWriteMachine = writeSetup.createMachine({
   states: {
     received: {
       description: "The ensemble has no part in the request so far. Reads and refused requests remain here.",
-      on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync" },
+      on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync", MOVE_QUEUED: "move" },
     },
     write,
     sync,
+    move: {
+      description: "Writes of older connections may still take effect, so all requests but pings and logins wait.",
+      on: { MOVE_CONFIRMED: "answered", CONNECTION_ENDED: "dropped" },
+    },
     answered: { id: "answered", type: "final", description: "The reply is written." },
     synced: { id: "synced", type: "final", description: "This server answers the sync in its turn, like a read." },
     dropped: { id: "dropped", type: "final", description: "The request has no effect, and nobody waits for it." },

@@ -23,6 +23,11 @@ export const SEND_AWAY_FROM = 1 / 2;
 /** Part of T that the leader has for its confirmation. */
 export const CONFIRM_WITHIN = 1 / 6;
 
+/** The same in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and gets twice that time. */
+export function confirmLimitMs(timeoutMs: number, lastMs: number): number {
+  return Math.max(timeoutMs * CONFIRM_WITHIN, Math.min(2 * lastMs, timeoutMs * SEND_AWAY_FROM));
+}
+
 /** A check looks at every session, so deadlines that lie closer together than this share one. */
 const BETWEEN_CHECKS_MS = 25;
 

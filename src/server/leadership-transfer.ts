@@ -15,6 +15,7 @@ import type { Environment, Reporter } from "../common/io/environment.ts";
 import type { Effects } from "../common/io/inputs-and-effects.ts";
 import { PacketType } from "../common/protocol/quorum/quorum-packet.ts";
 import type { ServerConfig } from "./config/config.ts";
+import type { DeliverVote } from "./replication/election/election-port.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { Proposal } from "./replication/leader/leader-broadcast.ts";
 import type { LeaderRole } from "./replication/leader/leader-role.ts";
@@ -34,9 +35,12 @@ export interface LeadershipTransferOptions {
   stop(): void;
 }
 
-const PAUSED = "running.transfer.paused";
-const STEPPED_DOWN = "running.transfer.steppedDown";
-const STOPPING = "running.shutdown.stopping";
+/** By event: whether it has happened, or its data if it has. */
+type Facts = {
+  readonly [Event in TransferEvent as Event["type"]]?: () => keyof Event extends "type"
+    ? boolean
+    : Omit<Event, "type"> | false;
+};
 
 export class LeadershipTransfer {
   readonly chart: RunningChart<typeof leadershipTransferMachine>;
@@ -44,7 +48,7 @@ export class LeadershipTransfer {
   /** The role whose requests wait, the successor's link to it, and the txn that only the successor has. */
   #paused: { readonly leader: LeaderRole; readonly follower: LearnerHandler; last?: Proposal } | null = null;
   /** Passes the successor's vote to the election. */
-  #deliverVote: (() => void) | null = null;
+  #deliverVote: DeliverVote | null = null;
 
   constructor(options: LeadershipTransferOptions) {
     const { charts, config } = options;
@@ -74,10 +78,10 @@ export class LeadershipTransfer {
   }
 
   /** A LOOKING server has sent its vote. The successor must not get the answer that this server leads. */
-  voted(from: ServerId, deliver: () => void): void {
+  voted(from: ServerId, deliver: DeliverVote): void {
     const { chart } = this;
-    const isAwaited = chart.matches(`${PAUSED}.awaitingVote`) && this.#paused?.leader.primary != null;
-    if (!(isAwaited || chart.matches(`${STEPPED_DOWN}.settling`)) || from !== chart.context.successor) return deliver();
+    const isAwaited = chart.accepts("SUCCESSOR_VOTED") && this.#paused?.leader.primary != null;
+    if (!(isAwaited || chart.hasTag("keepsVote")) || from !== chart.context.successor) return deliver(false);
     this.#deliverVote = deliver;
     if (isAwaited) chart.send({ type: "SUCCESSOR_VOTED" });
   }
@@ -90,44 +94,52 @@ export class LeadershipTransfer {
   /** What the chart is waiting for, if it has happened. */
   #fact(): TransferEvent | null {
     const { chart } = this;
-    if (chart.matches(PAUSED)) return this.#factWhilePaused();
-    const isStopping = chart.matches(STOPPING);
-    if (!isStopping && !chart.matches(STEPPED_DOWN)) return null;
-    const { member, service, config, effects } = this.#options;
-    const { peer, quorum } = member;
-    if (chart.matches(`${STEPPED_DOWN}.settling`) && !peer.matches("settling")) return { type: "ELECTION_BEGUN" };
-    if (chart.matches(`${STEPPED_DOWN}.electing`) || chart.matches(`${STOPPING}.awaitingLeader`)) {
-      const { leader } = peer.context;
-      if (leader !== null && peer.hasTag("established")) return { type: "LEADER_FOUND", leader };
+    if (!chart.hasTag("underWay") && !chart.hasTag("stopping")) return null;
+    for (const type of Object.keys(this.#facts) as TransferEvent["type"][]) {
+      const data = chart.accepts(type) && this.#facts[type]?.();
+      if (data) return { type, ...(data !== true && data) } as TransferEvent;
     }
-    if (!isStopping) return null;
-    if (!isQuorum(quorum, (id) => id === config.serverId || member.reaches(id))) return { type: "QUORUM_UNREACHABLE" };
-    if (!chart.matches(`${STOPPING}.disconnecting`)) return null;
-    if (service.disconnectAnswered(effects())) return { type: "CLIENTS_DISCONNECTED" };
-    // Closes the connections that have just been ended.
-    service.flush(effects());
     return null;
+  }
+
+  /** They are asked in this order, each only while the chart accepts its event. */
+  readonly #facts: Facts = {
+    LEADERSHIP_LOST: () => this.#pause.leader.broadcast === null,
+    SUCCESSOR_UNREACHABLE: () => !this.#options.member.reaches(this.#pause.follower.sid),
+    SUCCESSOR_LOST: () => this.#pause.leader.follower(this.#pause.follower.sid) !== this.#pause.follower,
+    COUNTER_EXHAUSTED: () => this.#isAllCommitted && this.#pause.leader.serving.broadcast.exhausted,
+    ALL_COMMITTED: () => this.#isAllCommitted,
+    SUCCESSOR_ACKED: () => {
+      const { member } = this.#options;
+      const { leader, follower, last } = this.#pause;
+      if (follower.highestAck < required(last, "The successor has been sent the last txn.").zxid) return false;
+      return { dispensable: leader.isFollowedBy(member.quorum, follower.sid), connected: member.reaches(follower.sid) };
+    },
+    ELECTION_BEGUN: () => !this.#options.member.peer.matches("settling"),
+    LEADER_FOUND: () => {
+      const { peer } = this.#options.member;
+      const { leader } = peer.context;
+      return this.#paused === null && leader !== null && peer.hasTag("established") && { leader };
+    },
+    QUORUM_UNREACHABLE: () => {
+      const { member, config } = this.#options;
+      return this.#paused === null && !isQuorum(member.quorum, (id) => id === config.serverId || member.reaches(id));
+    },
+    CLIENTS_DISCONNECTED: () => {
+      const { service, effects } = this.#options;
+      if (service.disconnectAnswered(effects())) return true;
+      // Closes the connections that have just been ended.
+      service.flush(effects());
+      return false;
+    },
+  };
+
+  get #isAllCommitted(): boolean {
+    return this.#pause.leader.serving.broadcast.outstandingCount === 0;
   }
 
   get #pause() {
     return required(this.#paused, "Requests are paused while the chart says so.");
-  }
-
-  #factWhilePaused(): TransferEvent | null {
-    const { member } = this.#options;
-    const { leader, follower, last } = this.#pause;
-    const { broadcast } = leader;
-    if (broadcast === null) return { type: "LEADERSHIP_LOST" };
-    const connected = member.reaches(follower.sid);
-    if (this.chart.matches(`${PAUSED}.awaitingVote.unconnected`)) return null;
-    if (this.chart.matches(`${PAUSED}.awaitingVote.connected`)) return connected ? null : { type: "SUCCESSOR_LOST" };
-    if (leader.follower(follower.sid) !== follower) return { type: "SUCCESSOR_LOST" };
-    if (this.chart.matches(`${PAUSED}.replicating.committing`)) {
-      if (broadcast.outstandingCount > 0) return null;
-      return { type: broadcast.exhausted ? "COUNTER_EXHAUSTED" : "ALL_COMMITTED" };
-    }
-    if (follower.highestAck < required(last, "The successor has been sent the last txn.").zxid) return null;
-    return { type: "SUCCESSOR_ACKED", dispensable: leader.isFollowedBy(member.quorum, follower.sid), connected };
   }
 
   #perform(effect: TransferEffect): void {
@@ -169,7 +181,8 @@ export class LeadershipTransfer {
         report({ level: "info", message: "transferring the leadership", data: { to: successor } });
         return member.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor });
       case "vote.deliver":
-        this.#deliverVote?.();
+        // After a reconfig, an Apache server counts its rounds from the start.
+        this.#deliverVote?.(true);
         this.#deliverVote = null;
         return;
       case "clientPorts.close":

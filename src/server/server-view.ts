@@ -85,14 +85,20 @@ function viewOf(
     damage: () => server.storage.damage,
     troubles: () => [
       ...server.storage.troubles,
+      ...member.identity.troubles,
       ...(peer.hasTag("established") && server.database.lineage.dissents
         ? ["Its tree differs from its leader's."]
         : []),
     ],
     suspicion: () => {
-      const { chart, isDiskStalled, withoutHistory } = member.suspicion;
-      const doubtsLeader = chart.hasTag("doubtsLeader");
-      return { isDiskStalled, doubtsLeader, withoutHistory, isConstrained: chart.matches("leader.constrained") };
+      const { chart, withoutHistory } = member.suspicion;
+      return {
+        isDiskStalled: chart.hasTag("diskStalled"),
+        hasDiskFailed: chart.matches("disk.failed"),
+        doubtsLeader: chart.hasTag("suspectsLeader"),
+        isConstrained: chart.matches("leader.leaderless.constrained"),
+        withoutHistory,
+      };
     },
     charts: () => [
       { name: "peer", state: peer.state },

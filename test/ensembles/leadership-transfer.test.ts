@@ -23,7 +23,15 @@ async function operated({
   const ports = await freePorts(3);
   const ensemble = await startEnsemble({
     servers: 3,
-    settings: ["tickTime=2000", "admin.enableServer=true", "admin.serverAddress=127.0.0.1", SUPER_SETTING, ...settings],
+    // An Apache server may take itself for the leader although it has changed its vote, and then waits for initLimit.
+    settings: [
+      "tickTime=2000",
+      "initLimit=5",
+      "admin.enableServer=true",
+      "admin.serverAddress=127.0.0.1",
+      SUPER_SETTING,
+      ...settings,
+    ],
     ownSettings: ({ id }) => [`admin.serverPort=${ports[id - 1]}`],
     ...options,
   });

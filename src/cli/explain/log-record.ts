@@ -92,10 +92,10 @@ export class LogRecord {
     this.#role = null;
   }
 
-  /** The server doubts its leader, which may be itself, for this reason of spec/suspicion/outlook.ts. */
+  /** The server doubts its leader, which may be itself, for this reason of spec/suspicion/cluster-view.ts. */
   suspects(atMs: number, failing: string | undefined): void {
-    this.#step(atMs, "suspicion", "leader.trusting", "leader.doubting", {
-      type: "LEADER_MISSED",
+    this.#step(atMs, "suspicion", "leader.trusting", "leader.suspecting", {
+      type: "LEADER_SUSPECTED",
       failing,
     });
   }

@@ -159,6 +159,11 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return this.#configuration.tags.has(tag);
   }
 
+  /** Whether an active state lists the event. */
+  accepts(type: EventFromLogic<M>["type"]): boolean {
+    return !this.done && this.#configuration.lists(type);
+  }
+
   /** Whether the timer with this id belongs to the named delay of the chart. */
   isTimerOf(timerId: string, delay: DeclaredIn<M>["delays"]): boolean {
     return timerId.startsWith(`${this.name}:xstate.after.${delay}.`);

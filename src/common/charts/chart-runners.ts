@@ -7,7 +7,7 @@ import type { ChartSteps } from "./chart-trace.ts";
 /** A running chart: `ChartRunner`, or the model checker's version with memoised steps. */
 export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
   ChartRunner<M, never, Functions>,
-  "hot" | "state" | "description" | "context" | "done" | "matches" | "hasTag" | "start" | "send" | "fire"
+  "hot" | "state" | "description" | "context" | "done" | "matches" | "hasTag" | "accepts" | "start" | "send" | "fire"
 >;
 
 export interface ChartRole<M extends AnyStateMachine, TEffect> {

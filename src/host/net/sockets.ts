@@ -2,7 +2,7 @@
  * TCP sockets of one server process: takes effects and returns inputs. Received data is passed on immediately; writes
  * are sent in the order of the effects. Ids of accepted sockets are odd, ids of sockets that the server opens are even.
  */
-import { isIP, type Socket, type Server as TcpServer } from "node:net";
+import { type AddressInfo, isIP, type Socket, type Server as TcpServer } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { Effect, Input, ListenPort, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
@@ -46,6 +46,8 @@ export class Sockets {
   readonly #deliver: (input: Input) => void;
   readonly #options: SocketsOptions;
   readonly #sockets = new Map<SocketId, Duplex>();
+  /** By host name: where a port has been opened. The next one opens there too, even if the name service is down. */
+  readonly #ownAddresses = new Map<string, string>();
   /** Ports between servers may be open at several addresses. */
   readonly #listeners = new Map<string, { readonly port: ListenPort; readonly server: TcpServer }>();
   readonly #take: Take;
@@ -76,6 +78,7 @@ export class Sockets {
     server.on("error", (error: NodeJS.ErrnoException) => {
       if (!isOpen()) return;
       const { bindRetries, report } = this.#options;
+      if (host !== null && error.code === "EADDRNOTAVAIL") this.#ownAddresses.delete(host);
       const notYetHere = host !== null && isNotYetHere(host, error);
       if (notYetHere && attempt % ATTEMPTS_PER_WARNING === 0) {
         const problem = error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
@@ -95,6 +98,7 @@ export class Sockets {
     });
     server.on("listening", () => {
       if (!isOpen()) return;
+      if (host !== null) this.#ownAddresses.set(host, (server.address() as AddressInfo).address);
       if (isForClients(port)) {
         const data = { host: host ?? "0.0.0.0", port: number };
         this.#options.report({ level: "info", message: `${port}Port listens`, data });
@@ -103,7 +107,11 @@ export class Sockets {
     });
     const backlog =
       isForClients(port) && this.#options.clientBacklog > 0 ? { backlog: this.#options.clientBacklog } : {};
-    server.listen({ port: number, ...(host === null ? {} : { host }), ...backlog });
+    server.listen({
+      port: number,
+      ...(host === null ? {} : { host: this.#ownAddresses.get(host) ?? host }),
+      ...backlog,
+    });
   }
 
   unlisten(port: ListenPort): void {

@@ -19,8 +19,8 @@ export function healthOf(view: ServerView): Health {
   const { state, description, sinceMs, done } = view.peerChart();
   const where = `${state === "" ? "not started" : `in state ${state}`} for ${seconds(view.monotonicMs() - sinceMs)}`;
   const unreachable = view.unreachable().map(({ id, host, electionPort }) => `${id} (${host}:${electionPort})`);
-  // With a full disk, reads continue.
-  const hangs = view.suspicion().isDiskStalled && !view.diskIsFull();
+  // With a full disk, reads continue. A slow one is no reason either, since all servers may have it.
+  const hangs = view.suspicion().hasDiskFailed && !view.diskIsFull();
   const damage = view.damage();
   const { withoutHistory } = view.suspicion();
   const why = [

@@ -38,6 +38,7 @@ export interface ServerView {
   troubles(): readonly string[];
   /** What the suspicion chart says (decision 13). A full disk stalls too. */
   suspicion(): {
+    readonly hasDiskFailed: boolean;
     readonly isDiskStalled: boolean;
     readonly doubtsLeader: boolean;
     readonly isConstrained: boolean;

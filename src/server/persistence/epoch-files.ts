@@ -9,8 +9,11 @@
  * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is
  * overwritten in place with one sync. This matters because an election waits for four of these writes.
  */
+
+import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { DiskClient } from "./disk-client.ts";
+import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from "./identity-file.ts";
 import { type Job, read, remove, rename, run, StorageError, wait, write } from "./job.ts";
 import type { EpochKind, StorageFailure } from "./storage-facts.ts";
 
@@ -42,9 +45,9 @@ function parseNote(bytes: Buffer): string | null {
 }
 
 interface EpochWrite {
-  readonly kind: EpochKind;
-  readonly epoch: Epoch;
-  readonly note: string | null;
+  /** They get the same content, at the same time. */
+  readonly files: readonly string[];
+  readonly bytes: Buffer;
   readonly done: () => void;
   readonly failed: (failure: StorageFailure) => void;
 }
@@ -62,6 +65,8 @@ export class EpochFiles {
   underWay = 0;
   /** Number of writes that have ended. */
   written = 0;
+  /** The id of the ensemble, after the writes that are under way. */
+  identity: Identity | null = null;
   /** Files whose temporary file is known not to exist. */
   readonly #clean = new Set<string>();
   /** Content of the files, by name, as read or written here. */
@@ -77,9 +82,23 @@ export class EpochFiles {
    * after one.
    */
   write(kind: EpochKind, epoch: Epoch, note: string | null, done: () => void, failed = this.#failed): void {
-    this.underWay++;
-    this.#queue.push({ kind, epoch, note, done, failed });
-    if (this.#queue.length === 1) this.#next();
+    const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
+    this.#enqueue({ files: filesOf(kind), bytes, done, failed });
+  }
+
+  /** It is durable before any epoch that is written later. */
+  writeIdentity(identity: Identity, done: () => void): void {
+    this.identity = identity;
+    this.#enqueue({ files: [IDENTITY_FILE], bytes: encodeIdentity(identity), done, failed: this.#failed });
+  }
+
+  /** Sets `identity`, unless it is known. */
+  *readIdentity(): Job {
+    if (this.identity !== null) return;
+    const bytes = yield* wait<Buffer>((resume) =>
+      this.#disk.read("snap", IDENTITY_FILE, 0, MAX_FILE_BYTES, (_, found) => resume(null, found)),
+    );
+    this.identity = decodeIdentity(bytes);
   }
 
   /** `write` as a step of a job. */
@@ -132,9 +151,9 @@ export class EpochFiles {
 
   /** The note in currentEpoch, after the writes that are under way. */
   get note(): string | null {
-    const last = this.#queue.findLast(({ kind }) => kind === "currentEpoch");
-    const content = this.#contents.get("currentEpoch");
-    return last === undefined ? (content === undefined ? null : parseNote(content)) : last.note;
+    const last = this.#queue.findLast(({ files }) => files.includes("currentEpoch"));
+    const content = last?.bytes ?? this.#contents.get("currentEpoch");
+    return content === undefined ? null : parseNote(content);
   }
 
   /** As it was last read or written; undefined if the file did not exist. */
@@ -160,15 +179,19 @@ export class EpochFiles {
     }
   }
 
+  #enqueue(next: EpochWrite): void {
+    this.underWay++;
+    this.#queue.push(next);
+    if (this.#queue.length === 1) this.#next();
+  }
+
   #next(): void {
     const next = this.#queue[0];
     if (next === undefined) {
       for (const callback of this.#whenQuiet.splice(0)) callback();
       return;
     }
-    const { kind, epoch, note, failed } = next;
-    const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
-    const files = filesOf(kind);
+    const { files, bytes, failed } = next;
     let left = files.length;
     const stored = () => --left === 0 && this.#written();
     for (const file of files) run(this.#overwrite(file, bytes), stored, ({ failure }) => failed(failure));

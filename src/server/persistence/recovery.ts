@@ -12,6 +12,7 @@ import type { DiskClient } from "./disk-client.ts";
 import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { isTemporary, type LogFile, logsOf, type SnapshotFile, type StoredFile, snapshotsOf } from "./file-names.ts";
+import { IDENTITY_FILE } from "./identity-file.ts";
 import { DamageError, failureOf, type Job, list, remove, run, StorageError, truncate, write } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
 import { LogReplay, type Replayed } from "./log/log-replay.ts";
@@ -329,6 +330,7 @@ export class Recovery {
   }
 
   *#readEpochs(): Job<RecoveryEvent> {
+    if (this.#snapFiles.has(IDENTITY_FILE)) yield* this.#options.epochs.readIdentity();
     const { epoch: currentEpoch, note, unreadable } = yield* this.#readEpoch("currentEpoch");
     this.#note = note;
     const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";

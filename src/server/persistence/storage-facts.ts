@@ -45,7 +45,7 @@ export type StorageFact =
   /** Everything appended up to this zxid is durable. Sent once per group, in order. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
   | { readonly type: "EPOCH_WRITTEN"; readonly kind: EpochKind; readonly epoch: Epoch }
-  /** The note in currentEpoch has been changed. */
+  /** The note in currentEpoch, or the id of the ensemble, has been changed. */
   | { readonly type: "NOTE_WRITTEN" }
   /** The snapshot is complete, durable, and has its final name. */
   | { readonly type: "SNAPSHOT_TAKEN"; readonly reason: SnapshotReason; readonly zxid: Zxid }

@@ -5,6 +5,8 @@
  * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync the content of the
  * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
  */
+
+import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import {
   MOST_REPAIRS,
@@ -255,6 +257,16 @@ export class Storage {
     this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
   }
 
+  /** The id of the ensemble, or a proposal for it; null before the recovery, or if there is none. */
+  get identity(): Identity | null {
+    return this.#epochs.identity;
+  }
+
+  /** NOTE_WRITTEN reports that it is durable. */
+  writeIdentity(identity: Identity): void {
+    if (!this.#hasEnded) this.#epochs.writeIdentity(identity, () => this.#fact({ type: "NOTE_WRITTEN" }));
+  }
+
   /** Records that a quorum has everything up to this zxid. `flush` writes it, and nothing waits for that. */
   markCommitted(zxid: Zxid): void {
     if (this.logsTxns) this.#committed = zxid;
@@ -292,7 +304,12 @@ export class Storage {
     const isWaiting =
       this.#epochs.underWay > 0 ||
       (!this.#chart.matches("open.recovering") && this.#log.durable < this.#log.lastAppended);
-    return isWaiting ? this.#log.durable + this.#epochs.written : null;
+    return isWaiting ? this.progress : null;
+  }
+
+  /** A number that changes whenever a txn or an epoch has been written. */
+  get progress(): number {
+    return this.#log.durable + this.#epochs.written;
   }
 
   /** Whether writes are waiting because the disk is full. */

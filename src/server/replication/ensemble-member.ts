@@ -29,6 +29,7 @@ import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
 import { Primary, type PrimaryOptions } from "./leader/primary.ts";
+import { EnsembleIdentity } from "./membership/ensemble-identity.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
 import { LiveReconfiguration } from "./membership/live-reconfiguration.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
@@ -70,6 +71,7 @@ export class EnsembleMember {
   /** null on a standalone server. */
   readonly election: ElectionRole | null;
   readonly membership: EnsembleMembership;
+  readonly identity: EnsembleIdentity;
   readonly roles: Peer["roles"];
   /** All except the one for clients with TLS, which a reconfig cannot move. */
   readonly ports: OwnPorts;
@@ -94,6 +96,7 @@ export class EnsembleMember {
       () => this.#reconfiguration.next,
     );
     if (options.configurationHistory !== undefined) this.membership.remember(options.configurationHistory);
+    this.identity = new EnsembleIdentity({ ...options, membership: this.membership });
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
     this.#reconfiguration = new LiveReconfiguration({
@@ -108,6 +111,7 @@ export class EnsembleMember {
     this.#electionPort = new ElectionPort({
       ...options,
       membership: this.membership,
+      identity: this.identity,
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "A standalone server has no election port."),
       beatMs: beatMsOf(config),
@@ -136,7 +140,7 @@ export class EnsembleMember {
     this.roles = this.#peer.roles;
     this.suspicion = new Suspicion({
       ...options,
-      charts,
+      identity: this.identity,
       port: this.#electionPort,
       peer: this.peer,
       roles: this.roles,
@@ -332,6 +336,7 @@ export class EnsembleMember {
         return member.membership.newLeaderText;
       },
       membership: this.#reconfiguration.forRoles,
+      identity: this.identity,
       log: storage,
       state: replica,
       links: this.#links(),
@@ -341,7 +346,10 @@ export class EnsembleMember {
           if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
           (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(zxid, currentEpoch);
         },
-        established: (epoch: Epoch) => this.election?.established(epoch),
+        established: (epoch: Epoch) => {
+          this.election?.established(epoch);
+          this.#electionPort.established();
+        },
       },
       notifications: this.#electionPort,
       elected: (leader) => {

@@ -2,11 +2,14 @@
  * A learner's end of the connection to its leader: sends and receives packets, and the raw stream of a snapshot
  * (Learner.java).
  */
+
+import type { Identity } from "../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../spec/peer/setup.ts";
 import { type Epoch, epochOf, type Id, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../common/errors.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { identityIn, identityLine } from "../../common/protocol/quorum/identity.ts";
 import {
   type ForwardedRequest,
   LEARNER_PROTOCOL_VERSION,
@@ -65,6 +68,8 @@ export class LeaderConnection {
   designatedLeader: ServerId | null = null;
   /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
   recordsMoves = false;
+  /** The id of the ensemble, as NEWLEADER and then UPTODATE name it. */
+  identity: Identity | null = null;
   /** Set if the leader says that it has none of this server's txns after this one. */
   lastShared: Zxid | null = null;
   /** What has come with SNAP; see Lineage. */
@@ -120,13 +125,19 @@ export class LeaderConnection {
     this.#lost = true;
   }
 
-  introduce(packet: "FOLLOWERINFO" | "OBSERVERINFO", acceptedEpoch: Epoch, configVersion: number): void {
+  introduce(
+    packet: "FOLLOWERINFO" | "OBSERVERINFO",
+    acceptedEpoch: Epoch,
+    configVersion: number,
+    identity?: Identity | null,
+  ): void {
     const writer = new JuteWriter(64);
     LearnerInfo.write(writer, {
       serverid: this.#options.self,
       protocolVersion: LEARNER_PROTOCOL_VERSION,
       configVersion,
     });
+    if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
   }
 
@@ -173,10 +184,12 @@ export class LeaderConnection {
         return this.#options.event({ type, zxid: packet.zxid });
       }
       case PacketType.NEWLEADER:
+        this.identity = identityIn(String(packet.data)) ?? null;
         if (packet.data !== null) this.#options.leadersConfiguration(packet.data.toString("utf8"));
         return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });
       case PacketType.UPTODATE:
-        this.recordsMoves = packet.data?.equals(RECORDS_MOVES) === true;
+        this.recordsMoves = packet.data?.indexOf(RECORDS_MOVES) === 0;
+        this.identity = identityIn(String(packet.data)) ?? null;
         return this.#options.event({ type: "UPTODATE" });
       default:
         this.lost(`the leader sent ${packetName(packet.type)}, which this server does not know`);

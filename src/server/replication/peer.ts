@@ -154,6 +154,8 @@ export class Peer {
       case "acceptedEpoch.write":
         return log.writeEpoch("acceptedEpoch", effect.epoch);
       case "currentEpoch.write":
+        if (roles.leader === null) world.identity?.told(learnerOf(roles).connection.identity);
+        else world.identity?.propose(effect.epoch, roles.leader.identitiesOf(this.chart.context.epochAcked));
         return log.writeEpoch("currentEpoch", effect.epoch, membership.noteFor(roles.leader ? "leader" : "learner"));
       case "log.truncate":
         if (this.#keepsHistory(effect.zxid)) return;
@@ -201,8 +203,9 @@ export class Peer {
         return learnerOf(roles).logHistory();
       case "learner.open":
         this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
-        election.established(effect.epoch);
         membership.established(effect.epoch);
+        world.identity?.told(learnerOf(roles).connection.identity);
+        election.established(effect.epoch);
         return learnerOf(roles).open();
       case "learner.close":
         // If moves are not in the history, this server cannot know which of its clients have left for another server.
@@ -226,8 +229,9 @@ export class Peer {
         return leaderOf(roles).synchronize();
       case "broadcast.open":
         this.#told("leading", { epoch: effect.epoch });
-        election.established(effect.epoch);
         membership.established(effect.epoch);
+        world.identity?.established(effect.epoch, leaderOf(roles).identitiesOf(this.chart.context.synced));
+        election.established(effect.epoch);
         return leaderOf(roles).open(effect.epoch);
       case "broadcast.close":
         // Without a quorum, clients are disconnected, because other servers may have one.
@@ -335,7 +339,7 @@ export class Peer {
     switch (effect.packet) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO":
-        return learner.connection.introduce(effect.packet, effect.epoch, 0);
+        return learner.connection.introduce(effect.packet, effect.epoch, 0, this.world.identity?.stored);
       case "ACKEPOCH":
         return learner.connection.ackEpoch(effect.epoch, effect.zxid);
       case "ACK":

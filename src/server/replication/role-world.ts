@@ -3,6 +3,8 @@
  * clients and sockets; the model checker with plain data (model-tests/models/zab), so that the exhaustive search
  * executes the same roles.
  */
+
+import type { Identity, Promises } from "../../../spec/ensemble/identity.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, LearnerKind, PeerState, ServerId, SessionId, Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { Charts } from "../../common/charts/chart-runners.ts";
@@ -28,6 +30,8 @@ export interface RoleWorld<Parts = unknown> {
   readonly quorum: QuorumConfig;
   readonly configText: string;
   readonly membership: RoleMembership;
+  /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
+  readonly identity: RoleIdentity | null;
   readonly log: RoleLog;
   readonly state: RoleState;
   readonly links: RoleLinks;
@@ -76,6 +80,21 @@ export const FIXED_MEMBERSHIP: RoleMembership = {
   roleEnded: () => {},
   refusalToJoin: null,
 };
+
+/** The id of the ensemble: see spec/ensemble/identity.ts. */
+export interface RoleIdentity {
+  readonly stored: Identity | null;
+  /** What the learners of this epoch are told: the decision, or this epoch's proposal. */
+  of(epoch: Epoch): Identity | null;
+  /** This server leads, and these `followers` have accepted its epoch. */
+  propose(epoch: Epoch, followers: Promises): void;
+  /** This server leads, and these `followers` have acknowledged NEWLEADER. */
+  established(epoch: Epoch, followers: Promises): void;
+  /** Stores what the leader has sent. */
+  told(identity: Identity | null): void;
+  /** Whether that server belongs to another ensemble, which is reported. `ours`: by default the decided id. */
+  refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
+}
 
 interface RoleLimits {
   readonly tickTimeMs: number;

@@ -116,8 +116,16 @@ export class ClientService {
     });
     this.#requests = new Requests(options, this.#connections, reads, this.#logins);
     this.leases = new Leases(options, this.#connections);
-    this.#openings = new SessionOpening(options, this.#connections, this.leases, this.#requests.orphans, () =>
-      this.chart.hasTag("newcomersWait"),
+    const alive = (connection: ClientConnection): void => {
+      this.#requests.awaitMove(connection);
+      this.#confirmed(connection);
+    };
+    this.#openings = new SessionOpening(
+      { ...options, alive },
+      this.#connections,
+      this.leases,
+      this.#requests.orphans,
+      () => this.chart.hasTag("newcomersWait"),
     );
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
@@ -238,7 +246,7 @@ export class ClientService {
   /** Whether the ensemble has answered every write and every request for a session that was sent to it. */
   get answered(): boolean {
     for (const connection of this.#connections.all.values())
-      if (awaitsSession[connection.state] || connection.queue.hasForwardedWrite) return false;
+      if (connection.isOpening || connection.queue.hasForwardedWrite) return false;
     return this.#requests.orphans.size === 0;
   }
 
@@ -302,7 +310,7 @@ export class ClientService {
     if (txn.type === OpCode.closeSession) this.#openings.sessionClosed(txn.sessionId);
     if (connection === undefined) return;
     if (txn.type === OpCode.closeSession) this.#sessionClosed(connection);
-    else if (awaitsSession[connection.state]) this.#openings.written(connection);
+    else if (connection.isOpening) this.#openings.written(connection);
   }
 
   /** The answer to `Upstream.revalidate`. */
@@ -310,10 +318,11 @@ export class ClientService {
     if (!this.#openings.isLastAnswer(sessionId)) return;
     const connection = this.#connections.bySession.get(sessionId);
     // The client has disconnected, or the session was closed, in the meantime.
-    if (connection === undefined || !awaitsSession[connection.state]) return;
-    if (!valid && !this.#locals?.has(sessionId)) return this.#openings.refuse(connection);
+    if (connection === undefined || !connection.isOpening) return;
+    if (!valid && !this.#locals?.has(sessionId)) return this.#sessionClosed(connection);
     this.#options.counters.sessionsRevalidated++;
-    this.#confirmed(connection);
+    if (connection.queue.awaitsMove) this.#requests.moved(connection);
+    else this.#confirmed(connection);
   }
 
   /** The oldest pending sync is complete. */

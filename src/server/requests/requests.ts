@@ -102,7 +102,7 @@ export class Requests implements Executor {
 
   /** A write waits for earlier syncs. Its commit could overtake them, and a read between the two would then see it. */
   isBlocked(connection: ClientConnection): boolean {
-    return connection.queue.syncs > 0;
+    return connection.queue.syncs > 0 || connection.queue.awaitsMove;
   }
 
   execute(connection: ClientConnection, request: PendingRequest): void {
@@ -138,6 +138,22 @@ export class Requests implements Executor {
   }
 
   // ---- answers of the ensemble
+
+  /** The connection's requests wait until `moved`. */
+  awaitMove(connection: ClientConnection): void {
+    const move = new PendingRequest(0, OpCode.createSession, this.nowMs);
+    connection.handshake.heldUntilMs = Number.POSITIVE_INFINITY;
+    this.#push(connection, move);
+    this.#step(connection, move, events.MOVE_QUEUED);
+  }
+
+  moved(connection: ClientConnection): void {
+    this.nowMs = this.#options.environment.monotonicMs();
+    connection.handshake.heldUntilMs = this.nowMs;
+    this.#step(connection, required(connection.queue.head, "A move precedes all requests."), events.MOVE_CONFIRMED);
+    this.#shift(connection);
+    this.advance(connection);
+  }
 
   /** A write of the session was applied: replies if it came from this connection, then executes waiting reads. */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
@@ -223,8 +239,11 @@ export class Requests implements Executor {
   }
 
   #read(connection: ClientConnection, xid: number, op: number, bytes: Buffer, at: number, end: number): void {
-    // Without a leader, pings are answered before waiting writes, so that the client knows that this server runs.
-    const ahead = connection.queue.head === null || (op === OpCode.ping && this.#upstream === null);
+    // Pings are answered before requests that wait for a leader, or have waited for a move: this server runs.
+    const { head } = connection.queue;
+    const ahead =
+      head === null ||
+      (op === OpCode.ping && (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
     if (ahead && this.scheduler.admitsRead(op, bytes, at, end))
       return this.#answer(connection, xid, op, bytes, at, end, this.nowMs);
     const request = this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end));
@@ -234,7 +253,7 @@ export class Requests implements Executor {
   }
 
   #write(connection: ClientConnection, request: PendingRequest): void {
-    if (connection.handshake.mayBeAbandoned) {
+    if (connection.handshake.mayBeAbandoned || connection.handshake.isSuperseded) {
       // A client that is still there learns the present zxid from the answer, so its next connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
       return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);

@@ -34,6 +34,13 @@ export interface Upstream {
   sync(request: WriteRequest): void;
   /** Answered by `ClientService.revalidated`, in the order of the calls, possibly at once. */
   revalidate(sessionId: SessionId, timeoutMs: number): void;
+  /**
+   * Asks whether a leader with a quorum knows the session, which counts as touched. Unlike `revalidate`, this waits for no
+   * disk. `answer` may never be called.
+   */
+  checkSession(session: HeardSession, answer: (isAlive: boolean) => void): void;
+  /** These clients were heard, and cannot wait for the next `renew`. There is no answer. */
+  keepAlive(sessions: readonly HeardSession[]): void;
   /** The client was active; called at most once per chunk of bytes. */
   touch(sessionId: SessionId, timeoutMs: number): void;
   /**

@@ -1,3 +1,4 @@
+import { CONFIRM_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
 import {
   type SessionEffect,
   type SessionEvent,
@@ -89,9 +90,13 @@ export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #queue: ExpiryQueue<TrackedSession>;
   readonly #unexpected: (state: string, event: string) => void;
+  readonly #tickTimeMs: number;
   #due: SessionId[] = [];
+  /** What `postpone` has not added to the deadlines yet. */
+  #unheardMs = 0;
 
   constructor(options: SessionTrackerOptions) {
+    this.#tickTimeMs = options.tickTimeMs;
     this.#queue = new ExpiryQueue(options.tickTimeMs);
     this.#unexpected = options.unexpected ?? (() => {});
   }
@@ -205,6 +210,17 @@ export class SessionTracker {
   setClosing(id: SessionId): void {
     const session = this.#sessions.get(id);
     if (session !== undefined) this.#step(session, "CLOSE_PREPARED");
+  }
+
+  /** No lease was renewed for so long. The sessions whose clients may have been sent away get this time back. */
+  postpone(unheardMs: number): void {
+    if (unheardMs <= 0) return;
+    // Deadlines are whole ticks. If each delay were rounded up, a slow network would keep all sessions for ever.
+    const owedMs = this.#unheardMs + unheardMs;
+    this.#unheardMs = owedMs % this.#tickTimeMs;
+    for (const session of this.#sessions.values())
+      if (session.timeoutMs * CONFIRM_WITHIN < unheardMs + this.#tickTimeMs)
+        session.deadlineMs += owedMs - this.#unheardMs;
   }
 
   /** Returns each session whose deadline has passed, once. The caller submits closeSession with cxid 0 for each. */

@@ -31,6 +31,8 @@ export class SimServer {
   exit: { readonly code: number; readonly reason: string } | null = null;
   /** While this is true, the disk completes nothing. */
   isDiskStalled = false;
+  /** So much longer takes each sync that begins now, in ms. Unlike in `diskDelayMs`, other files do not wait for it. */
+  syncDelayMs = 0;
   readonly #options: SimServerOptions;
   #config: ServerConfig;
   #host: SimHost | null = null;
@@ -71,12 +73,15 @@ export class SimServer {
   start(): void {
     const { random, observed, traced, startMs = 0 } = this.#options;
     const config = this.#config;
+    const syncDelays = new Map<number, number>();
     const host = new SimHost({
       ...this.#options,
       config,
       random: random.next,
       aheadMs: ++this.#starts * startMs,
       disk: (effect) => {
+        const syncs = effect.type === "disk.rename" || (effect.type === "disk.write" && effect.sync);
+        if (syncs && this.syncDelayMs > 0) syncDelays.set(effect.id, this.syncDelayMs);
         this.disk.perform(effect);
         this.#driveDisk();
       },
@@ -93,7 +98,12 @@ export class SimServer {
     });
     this.#host = host;
     this.exit = null;
-    this.disk.attach((input) => host.input(input));
+    this.disk.attach((input) => {
+      const delayMs = syncDelays.get(input.id);
+      if (delayMs === undefined) return host.input(input);
+      syncDelays.delete(input.id);
+      this.#options.clock.after(delayMs, () => host.input(input));
+    });
     if (this.#paused) host.pause();
     host.input({ type: "STARTED" });
   }

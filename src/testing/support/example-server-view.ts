@@ -80,7 +80,13 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
     troubles: () => [],
     damage: () => null,
-    suspicion: () => ({ isDiskStalled: false, doubtsLeader: false, isConstrained: false, withoutHistory: [] }),
+    suspicion: () => ({
+      isDiskStalled: false,
+      hasDiskFailed: false,
+      doubtsLeader: false,
+      isConstrained: false,
+      withoutHistory: [],
+    }),
     diskIsFull: () => false,
     charts: () => [{ name: "peer", state: mode === null ? "looking" : "leading.broadcast" }],
     peerChart: () => ({

@@ -37,6 +37,7 @@ export class TestRoleWorld {
       quorum: { voters: [1, 2, 3] as ServerId[] },
       configText: "",
       membership: FIXED_MEMBERSHIP,
+      identity: null,
       limits: {
         tickTimeMs: 2000,
         initLimitMs: 20_000,

@@ -8,11 +8,11 @@ const HEARTBEAT: Heartbeat = {
   leader: null,
   isLooking: true,
   isEstablished: false,
-  disk: "slow",
+  disk: "busy",
   currentEpoch: -1 as Epoch,
   zxid: -1 as Zxid,
-  isFit: true,
-  seesVacancy: false,
+  isQuorumConnected: true,
+  hasPreVotes: false,
   isElectable: false,
   hearsUs: true,
   acceptedEpoch: 9 as Epoch,
@@ -31,7 +31,10 @@ function decoded(bytes: Buffer) {
 test("a vote that asks for heartbeats, and a heartbeat, are read as they were written", () => {
   const vote = { leader: 1, zxid: 5, electionEpoch: 2, peerEpoch: 1 } as Vote;
   const notification = { state: "LOOKING", vote, version: 2, config: "", beats: true } as const;
-  for (const heartbeat of [HEARTBEAT, { ...HEARTBEAT, leader: 0 as ServerId, zxid: (2 ** 40) as Zxid, isFit: false }]) {
+  for (const heartbeat of [
+    HEARTBEAT,
+    { ...HEARTBEAT, leader: 0 as ServerId, zxid: (2 ** 40) as Zxid, isQuorumConnected: false },
+  ]) {
     const writer = new JuteWriter();
     writeNotification(writer, notification);
     writeHeartbeat(writer, heartbeat);

@@ -3,11 +3,13 @@
  * server state. A server gets them only after it has ended a notification with that same field, which Apache ZooKeeper
  * ignores and never sends. If Apache has replaced that server since, it skips them for their unknown state.
  */
+
+import type { Status } from "../../../../spec/suspicion/cluster-view.ts";
 import type { Comparison } from "../../../../spec/suspicion/divergence.ts";
-import type { Status } from "../../../../spec/suspicion/outlook.ts";
 import { type Epoch, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, type JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
+import { readSender, type Sender, writeSender } from "./identity.ts";
 
 /** "BEAT" in ASCII. */
 export const HEARTBEAT_MARK = 0x42454154;
@@ -17,10 +19,11 @@ export interface Heartbeat extends Status, Comparison {
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. */
   readonly beatMs: number;
+  readonly sender?: Sender;
 }
 
-const FLAGS = ["isLooking", "isEstablished", "isFit", "seesVacancy", "isElectable", "hearsUs"] as const;
-const DISKS = ["works", "slow", "stalled"] as const;
+const FLAGS = ["isLooking", "isEstablished", "isQuorumConnected", "hasPreVotes", "isElectable", "hearsUs"] as const;
+const DISKS = ["works", "busy", "failed"] as const;
 
 /** One frame, with its length. */
 export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
@@ -38,6 +41,7 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.long(heartbeat.agreed);
   writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
   writer.int64(heartbeat.dissent?.digest ?? 0n);
+  if (heartbeat.sender !== undefined) writeSender(writer, heartbeat.sender);
   writer.patchInt(at, writer.offset - at - 4);
 }
 
@@ -53,8 +57,8 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   return {
     isLooking: has("isLooking"),
     isEstablished: has("isEstablished"),
-    isFit: has("isFit"),
-    seesVacancy: has("seesVacancy"),
+    isQuorumConnected: has("isQuorumConnected"),
+    hasPreVotes: has("hasPreVotes"),
     isElectable: has("isElectable"),
     hearsUs: has("hearsUs"),
     beatMs,
@@ -66,5 +70,6 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     since,
     agreed,
     dissent: differed < 0 ? null : { zxid: differed, digest },
+    ...readSender(reader),
   };
 }

@@ -8,6 +8,7 @@ import { ChunkQueue } from "../jute/chunk-queue.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 import { HEARTBEAT_MARK, type Heartbeat, readHeartbeat } from "./heartbeat.ts";
+import { readMark, readSender, type Sender, writeSender } from "./identity.ts";
 
 /** The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the wire. */
 export const NO_LEADER = -1 as ServerId;
@@ -41,6 +42,8 @@ export interface Notification {
   readonly config: string | null;
   /** Whether the sender wants to exchange heartbeats (heartbeat.ts). */
   readonly beats?: true;
+  /** Apache's servers do not send it. */
+  readonly sender?: Sender;
 }
 
 export type ElectionMessage =
@@ -90,6 +93,7 @@ export function writeNotification(writer: JuteWriter, notification: Notification
   writer.int(version);
   if (version > 1) writer.ustring(config ?? "");
   if (notification.beats) writer.int(HEARTBEAT_MARK);
+  if (notification.sender !== undefined) writeSender(writer, notification.sender);
   writer.patchInt(at, writer.offset - at - 4);
 }
 
@@ -108,8 +112,9 @@ export function readNotification(reader: JuteReader): Notification {
   const version = length === 28 || length === 40 ? 0 : reader.int();
   const config = version > 1 ? reader.ustring() : null;
   if (version > 1 && config === null) throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
-  const beats = version > 1 && reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK;
-  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...(beats && { beats }) };
+  const mark = version > 1 ? readMark(reader) : null;
+  const more = mark === HEARTBEAT_MARK ? { beats: true as const, ...readSender(reader) } : readSender(reader, mark);
+  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...more };
 }
 
 function readOrMinLong(reader: JuteReader, none: number): number {

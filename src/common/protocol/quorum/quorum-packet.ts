@@ -62,6 +62,12 @@ export const RECORDS_MOVES = Buffer.from([1]);
 export const RENEWAL = 0n as SessionId;
 export const ANY_ORDER = -1;
 
+/**
+ * A REVALIDATE with this zxid only asks whether its session lives, and moves nothing. Such packets are answered in their own
+ * order, and are sent only to a leader that records moves.
+ */
+export const SESSION_CHECK = -2;
+
 /** The ustring that a leader appends to the SNAP stream. */
 export const SNAP_SIGNATURE = "BenWasHere";
 

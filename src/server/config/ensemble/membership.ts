@@ -63,6 +63,15 @@ export function parseMembership(text: string): Membership | null {
   return sorted.some(({ kind }) => kind === "participant") ? { version, servers: sorted, groups, weights } : null;
 }
 
+/** `next`, with the host from `known` wherever it has a wildcard. A server may list itself as 0.0.0.0, where nobody reaches it. */
+export function withUsableHosts(next: Membership, known: Membership): Membership {
+  const servers = next.servers.map((server) => {
+    const host = wildcardAsNull(server.host) ?? known.servers.find(({ id }) => id === server.id)?.host ?? server.host;
+    return wildcardAsNull(host) === null ? server : { ...server, host };
+  });
+  return { ...next, servers };
+}
+
 /** The quorum rule of a configuration. */
 export function quorumOf({ servers, groups, weights }: Omit<Membership, "version">): QuorumConfig {
   const voters = servers.filter((server) => server.kind === "participant").map((server) => server.id);

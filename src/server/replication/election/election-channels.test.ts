@@ -27,6 +27,7 @@ function channels(self: number) {
     write: (socket) => void written.push(socket),
     close: (socket) => done.push(`close ${socket}`),
     destroy: (socket) => done.push(`destroy ${socket}`),
+    isForeign: () => false,
     notified: () => null,
     heartbeat: () => {},
     up: (peer) => done.push(`up ${peer}`),
@@ -169,6 +170,9 @@ test("a channel that leaves a vote unanswered for a second is replaced, and thos
   it.connect(peer);
   it.connected(101);
   expect([done.slice(2), written.at(-1)]).toEqual([["connect s1", "up 1"], 101]);
+  it.renew(peer);
+  expect(done.slice(4), "the new one may only be slow").toEqual([]);
+  clock.ms += 1000;
   it.renew(peer);
   it.connected(102);
   expect(done.slice(4)).toEqual(["connect s1", "destroy 100", "up 1"]);

@@ -7,6 +7,7 @@ import type { Reporter } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
+import type { Sender } from "../../../common/protocol/quorum/identity.ts";
 import {
   ElectionDecoder,
   type InitialMessage,
@@ -46,6 +47,8 @@ export interface ElectionChannelsOptions {
   /** Sends what was written, then closes. */
   close(socket: number): void;
   destroy(socket: number): void;
+  /** Whether the sender belongs to another ensemble. */
+  isForeign(sender: Sender, address: string): boolean;
   /** @returns an error, or null */
   notified(from: ServerId, notification: Notification): string | null;
   heartbeat(from: ServerId, heartbeat: Heartbeat): void;
@@ -113,6 +116,8 @@ export class ElectionChannels {
 
   /** By socket: when a vote was sent after which nothing has arrived. */
   readonly #unansweredMs = new Map<number, number>();
+  /** By peer: when its channel was last replaced, and for how long the new one is kept although nothing arrives. */
+  readonly #replacements = new Map<ServerId, { readonly atMs: number; readonly keptMs: number }>();
 
   constructor(options: ElectionChannelsOptions) {
     this.#self = options.self;
@@ -146,6 +151,13 @@ export class ElectionChannels {
     return [...this.#channels.keys()];
   }
 
+  /** New channels will begin with this message instead of the latest one. */
+  revise(notification: Notification): void {
+    writeNotification(this.#writer, notification);
+    const bytes = this.#writer.take();
+    for (const peer of this.#latest.keys()) this.#latest.set(peer, bytes);
+  }
+
   /** The latest message for this peer will not be sent again. */
   forget(peer: ServerId): void {
     this.#latest.delete(peer);
@@ -159,12 +171,13 @@ export class ElectionChannels {
   connect(to: ServerId): void {
     const socket = this.#channels.get(to);
     const sinceMs = socket === undefined ? Number.NEGATIVE_INFINITY : this.#unansweredMs.get(socket);
-    if (sinceMs !== undefined && this.#options.nowMs() - sinceMs >= ANSWER_LIMIT_MS) this.#call(to);
+    if (sinceMs !== undefined && this.#options.nowMs() - sinceMs >= ANSWER_LIMIT_MS) this.renew(to);
   }
 
-  /** Opens a new channel. The present one, if any, is used until then. */
+  /** Opens a new channel. The present one, if any, is used until then. It may only be slow, so each gets more time. */
   renew(to: ServerId): void {
-    this.#call(to);
+    const { atMs = 0, keptMs = 0 } = this.#replacements.get(to) ?? {};
+    if (!this.#channels.has(to) || this.#options.nowMs() >= atMs + keptMs) this.#call(to);
   }
 
   #call(to: ServerId, untried?: number): void {
@@ -204,6 +217,11 @@ export class ElectionChannels {
     writeInitialMessage(this.#writer, { sid: this.#self, addresses: [own, ...own.others].map(textOf) });
     this.#options.write(socket, this.#writer.take());
     this.#connecting.delete(side.peer);
+    if (this.#channels.has(side.peer)) {
+      const doubledMs = 2 * (this.#replacements.get(side.peer)?.keptMs ?? ANSWER_LIMIT_MS / 2);
+      const keptMs = Math.min(doubledMs, this.#options.introductionLimitMs);
+      this.#replacements.set(side.peer, { atMs: this.#options.nowMs(), keptMs });
+    }
     if (side.keep) this.#establish(side.peer, socket);
     else {
       this.#sockets.delete(socket);
@@ -217,6 +235,7 @@ export class ElectionChannels {
     if (side === undefined) return;
     side.decoder.push(chunk);
     this.#unansweredMs.delete(socket);
+    if (side.peer !== null && this.#channels.get(side.peer) === socket) this.#replacements.delete(side.peer);
     try {
       for (let message = side.decoder.next(); message !== null; message = side.decoder.next()) {
         if (message.type === "INITIAL_MESSAGE") {
@@ -228,6 +247,12 @@ export class ElectionChannels {
             message: "an invalid election message was ignored",
             data: { from: side.peer, address: side.address, reason: message.error.message },
           });
+        } else if (
+          this.#isMisaddressed(side, message.type === "HEARTBEAT" ? message.heartbeat : message.notification)
+        ) {
+          // The server learns from the last vote why it is refused.
+          this.#options.close(socket);
+          return this.closed(socket);
         } else if (message.type === "HEARTBEAT") {
           // These are not counted: they are not answered, and a server that was paused reads hundreds at once.
           if (side.peer !== null) this.#options.heartbeat(side.peer, message.heartbeat);
@@ -252,6 +277,15 @@ export class ElectionChannels {
     } finally {
       side.decoder.keep();
     }
+  }
+
+  #isMisaddressed({ peer, address }: Side, { sender }: { readonly sender?: Sender }): boolean {
+    if (sender === undefined) return false;
+    if (this.#options.isForeign(sender, address)) return true;
+    if (sender.sid === peer) return false;
+    const message = "the address of a server leads to another one; correct the list of servers";
+    this.#options.report({ level: "warn", message, data: { server: peer, address, found: sender.sid } });
+    return true;
   }
 
   #count(peer: ServerId, messages: number): void {

@@ -11,17 +11,22 @@ import {
 import type { MessageLog } from "../../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../../config/config.ts";
+import type { EnsembleIdentity } from "../membership/ensemble-identity.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import { PeerConfigurations } from "../membership/peer-configurations.ts";
 import { implausibleVote } from "../plausibility-checks.ts";
 import type { RoleNotifications } from "../role-world.ts";
-import { Contact } from "../suspicion/contact.ts";
+import { FailureDetector } from "../suspicion/failure-detector.ts";
 import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";
+
+/** `isInAnyRound`: whether the vote of an Apache server counts even if it names an earlier round. */
+export type DeliverVote = (isInAnyRound: boolean) => void;
 
 export interface ElectionPortOptions {
   readonly config: ServerConfig;
   readonly membership: EnsembleMembership;
+  readonly identity: Pick<EnsembleIdentity, "id" | "refuses">;
   readonly environment: Environment;
   readonly report: Reporter;
   effects(): Effects;
@@ -31,7 +36,7 @@ export interface ElectionPortOptions {
   /** The receiver of notifications. */
   role(): ElectionRole;
   /** Called for the vote of a LOOKING server, which reaches the role when `deliver` is called. */
-  voted(from: ServerId, deliver: () => void): void;
+  voted(from: ServerId, deliver: DeliverVote): void;
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
   /** Called when a server that sends heartbeats is heard for the first time, or again. It should get one at once. */
@@ -42,8 +47,6 @@ export interface ElectionPortOptions {
 const RENEWAL_BEATS = 5;
 /** So is a voter that has never sent a heartbeat and has no channel. */
 const STRANGER_BEATS = 50;
-/** Longer than heartbeats need to decide an election. They cannot where Apache's servers are needed, so votes go on. */
-const MOST_HELD_BEATS = 20;
 
 /** `others`: how many other addresses the server has. */
 export function connectTimeoutMs(config: ServerConfig, others: number): number {
@@ -53,13 +56,11 @@ export function connectTimeoutMs(config: ServerConfig, others: number): number {
 
 export class ElectionPort implements RoleNotifications {
   readonly channels: ElectionChannels;
-  /** The servers that have asked for heartbeats. */
-  readonly contacts = new Map<ServerId, Contact>();
+  /** For the servers that have asked for heartbeats. */
+  readonly detectors = new Map<ServerId, FailureDetector>();
   readonly #options: ElectionPortOptions;
   /** The servers that the election chart takes for reachable. */
   readonly #up = new Set<ServerId>();
-  /** By sender: its latest notification, if that names a candidate that says that it cannot lead. */
-  readonly #held = new Map<ServerId, { readonly candidate: ServerId; readonly sinceBeat: number; deliver(): void }>();
   #beats = 0;
   readonly #configurations: PeerConfigurations;
 
@@ -76,7 +77,7 @@ export class ElectionPort implements RoleNotifications {
 
   /** Whether there is a channel to this server that has not fallen silent. */
   reaches(peer: ServerId): boolean {
-    return this.channels.reaches(peer) && this.contacts.get(peer)?.isOverdue !== true;
+    return this.channels.reaches(peer) && this.detectors.get(peer)?.isOverdue !== true;
   }
 
   /** Counts a beat, and replaces the channels to silent `voters`. Most beats do not ask for these. */
@@ -85,16 +86,15 @@ export class ElectionPort implements RoleNotifications {
     const needed = (peer: ServerId): boolean => voters().includes(peer);
     if (this.#beats % STRANGER_BEATS === 0)
       for (const peer of voters())
-        if (!this.contacts.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
-    for (const [peer, contact] of this.contacts) {
-      contact.beat();
+        if (!this.detectors.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
+    for (const [peer, detector] of this.detectors) {
+      detector.beat();
       this.#tellReach(peer);
-      if (!contact.isSilent) continue;
+      if (!detector.isSilent) continue;
       // Of a voter and an observer, only the observer calls.
-      if (needed(peer) && contact.quietBeats % RENEWAL_BEATS === 1) this.channels.renew(peer);
-      else if (!needed(peer) && !this.channels.reaches(peer)) this.contacts.delete(peer);
+      if (needed(peer) && detector.quietBeats % RENEWAL_BEATS === 1) this.channels.renew(peer);
+      else if (!needed(peer) && !this.channels.reaches(peer)) this.detectors.delete(peer);
     }
-    this.#release();
   }
 
   /** `heartbeat`: the one for a peer that this server hears. */
@@ -107,11 +107,24 @@ export class ElectionPort implements RoleNotifications {
   }
 
   send(to: ServerId, state: PeerState, vote: Vote): void {
-    const { tracer, messages, membership } = this.#options;
+    const { tracer, messages } = this.#options;
     tracer?.voted(to, state, vote);
     messages.record(true, to, notificationText(state, vote.leader), vote.zxid);
+    this.channels.send(to, this.#notification(state, vote));
+  }
+
+  /** A server that connects from now on must not get an old vote, with which it would elect the leader on one peer's word. */
+  established(): void {
+    const role = this.#options.role();
+    const vote = role.chart.context.proposal;
+    this.channels.revise(this.#notification(role.settledState(vote), vote));
+  }
+
+  #notification(state: PeerState, vote: Vote): Notification {
+    const { membership, config, identity } = this.#options;
     const beats = this.hasHeartbeats && { beats: true as const };
-    this.channels.send(to, { state, vote, version: NOTIFICATION_VERSION, config: membership.newLeaderText, ...beats });
+    const ours = { ...beats, sender: { sid: config.serverId, ensemble: identity.id } };
+    return { state, vote, version: NOTIFICATION_VERSION, config: membership.newLeaderText, ...ours };
   }
 
   /** Whether this server votes in a configuration that the peer has sent and that differs from the own one. */
@@ -138,6 +151,7 @@ export class ElectionPort implements RoleNotifications {
       write: (socket, bytes) => void effects().push({ type: "socket.write", socket, bytes }),
       close: (socket) => void effects().push({ type: "socket.close", socket }),
       destroy: (socket) => void effects().push({ type: "socket.destroy", socket }),
+      isForeign: ({ sid, ensemble }, address) => this.#options.identity.refuses(sid, address, ensemble),
       notified: (from, notification) => this.#notified(from, notification),
       heartbeat: (from, heartbeat) => this.#heard(from, heartbeat),
       up: (peer) => {
@@ -145,29 +159,33 @@ export class ElectionPort implements RoleNotifications {
         this.#tellReach(peer);
       },
       down: (peer) => {
-        this.contacts.get(peer)?.disconnected();
-        this.#held.delete(peer);
+        this.detectors.get(peer)?.disconnected();
         this.#up.delete(peer);
         this.#options.role().chart.send({ type: "CHANNEL_DOWN", peer });
       },
     });
   }
 
-  #notified(from: ServerId, { vote, state, config, beats }: Notification): string | null {
+  #notified(from: ServerId, { vote, state, config, beats, sender }: Notification): string | null {
     const implausible = implausibleVote(vote);
     if (implausible !== null) return implausible;
     if (beats) this.#heard(from, null);
-    else this.contacts.delete(from);
+    else this.detectors.delete(from);
     this.#tellReach(from);
     this.#options.messages.record(false, from, notificationText(state, vote.leader), vote.zxid);
+    // A server that no member lists may ask for the leader, but cannot name one.
+    if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
     const quorum = this.#configurations.heard(from, config);
-    const count = (): void => this.#options.role().heard(from, vote, state, quorum);
-    const deliver = state === "LOOKING" ? () => this.#options.voted(from, count) : count;
-    const sinceBeat = this.#held.get(from)?.sinceBeat ?? this.#beats;
-    this.#held.delete(from);
-    if (this.#isUnfit(vote.leader) && this.#options.role().chart.matches("looking"))
-      this.#held.set(from, { candidate: vote.leader, sinceBeat, deliver });
-    else deliver();
+    const role = this.#options.role();
+    if (state !== "LOOKING") role.heard(from, vote, state, quorum);
+    else
+      this.#options.voted(from, (isInAnyRound) => {
+        const electionEpoch =
+          isInAnyRound && sender === undefined
+            ? Math.max(vote.electionEpoch, role.chart.context.round)
+            : vote.electionEpoch;
+        role.heard(from, { ...vote, electionEpoch }, state, quorum);
+      });
     return null;
   }
 
@@ -181,28 +199,14 @@ export class ElectionPort implements RoleNotifications {
       electionEpoch: 0,
     };
     if (vote !== null && implausibleVote(vote) !== null) return;
-    const known = this.contacts.get(from);
-    const contact = known ?? new Contact(from, this.#options.beatMs);
+    const { beatMs, config } = this.#options;
+    const known = this.detectors.get(from);
+    const detector = known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
     const isNew = known === undefined || known.isSilent;
-    this.contacts.set(from, contact);
-    contact.heard(heartbeat);
+    this.detectors.set(from, detector);
+    detector.heard(heartbeat);
     this.#tellReach(from);
     if (isNew) this.#options.met(from);
-    this.#release();
-  }
-
-  #release(): void {
-    for (const [sender, { candidate, sinceBeat, deliver }] of this.#held) {
-      if (this.#isUnfit(candidate) && this.#beats - sinceBeat < MOST_HELD_BEATS) continue;
-      this.#held.delete(sender);
-      deliver();
-    }
-  }
-
-  /** A vote for a server that cannot lead helps nobody, and the best vote would spread to all. */
-  #isUnfit(candidate: ServerId): boolean {
-    const contact = this.contacts.get(candidate);
-    return contact?.latest?.isFit === false && !contact.isSilent;
   }
 
   #tellReach(peer: ServerId): void {

@@ -47,7 +47,7 @@ export class ElectionRole implements RoleElection {
         for (const id of effect.to ?? votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
         return;
       case "notification.answer":
-        return notifications.send(effect.to, effect.settled ? this.#settledState(effect.vote) : "LOOKING", effect.vote);
+        return notifications.send(effect.to, effect.settled ? this.settledState(effect.vote) : "LOOKING", effect.vote);
       case "election.decided":
         return elected(effect.vote.leader);
       case "election.outvoted":
@@ -57,7 +57,7 @@ export class ElectionRole implements RoleElection {
     }
   }
 
-  #settledState(vote: Vote): PeerState {
+  settledState(vote: Vote): PeerState {
     const { self, quorum } = this.#world;
     if (vote.leader === self) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";

@@ -2,15 +2,22 @@
  * A leader's work with its learners from its election to the end of its epoch, including the broadcast phase
  * (Leader.java, LeaderZooKeeperServer). Only the peer chart knows the phase.
  */
+
+import type { Promises } from "../../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  ANY_ORDER,
+  PacketType,
+  type QuorumPacket,
+  RENEWAL,
+  SESSION_CHECK,
+} from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
 import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
@@ -126,6 +133,14 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   /** The ids of the synchronized followers. */
   followers(): ServerId[] {
     return this.#synced().map(({ sid }) => sid);
+  }
+
+  /** What these learners have told of the ensemble's id. */
+  identitiesOf(ids: readonly ServerId[]): Promises {
+    const told = this.learners().flatMap(({ handler: { sid, identity } }) =>
+      ids.includes(sid) && identity !== undefined ? [[sid, identity] as const] : [],
+    );
+    return new Map(told);
   }
 
   /** Pings the synchronized learners that expect it more often than every half tick. */
@@ -253,13 +268,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
     const { zxid } = packet;
-    const answer = (valid: boolean): void => {
-      const writer = new JuteWriter(16);
-      writer.int64(sessionId);
-      writer.bool(valid);
-      if (!handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, writer.take());
-    };
-    if (sessionId === RENEWAL && timeoutMs === ANY_ORDER)
+    const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
+    if (zxid === SESSION_CHECK) primary.checkSession({ sessionId, timeoutMs }, answer);
+    else if (sessionId === RENEWAL && timeoutMs === ANY_ORDER)
       primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
     else primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
   }

@@ -1,4 +1,6 @@
 /** The leader's end of one learner connection, controlled by the learner-handler chart (LearnerHandler.java). */
+
+import { decidedId, type Identity } from "../../../../spec/ensemble/identity.ts";
 import {
   type LearnerHandlerEffect,
   type LearnerHandlerEvent,
@@ -6,10 +8,20 @@ import {
   type LearnerHandlerInput,
   learnerHandlerMachine,
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
-import { type Epoch, epochOf, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  epochOf,
+  makeZxid,
+  NO_ZXID,
+  type ServerId,
+  type SessionId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   LEARNER_PROTOCOL_VERSION,
   PacketType,
@@ -75,6 +87,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   readonly chart: RunningChart<typeof learnerHandlerMachine, HandlerFunctions>;
   pingsSent = 0;
   pingsAnswered = 0;
+  /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
+  identity: Identity | null | undefined;
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache 3.8 follower may
    * acknowledge a proposal before NEWLEADER (ZOOKEEPER-4685), and does not repeat it.
@@ -116,6 +130,14 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   send(type: number, zxid: Zxid, data: Buffer | null): void {
     this.link.send(type, zxid, data);
+  }
+
+  /** Answers the REVALIDATE with this zxid, unless the learner has left. */
+  revalidated(zxid: Zxid, sessionId: SessionId, valid: boolean): void {
+    const writer = new JuteWriter(16);
+    writer.int64(sessionId);
+    writer.bool(valid);
+    if (!this.chart.done) this.send(PacketType.REVALIDATE, zxid, writer.take());
   }
 
   ping(lastProposed: Zxid): void {
@@ -218,6 +240,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       return;
     }
     const info = LearnerInfo.read(new JuteReader(packet.data));
+    this.identity ??= identityIn(packet.data.toString("latin1", LEARNER_INFO_BYTES));
+    if (this.#world.identity?.refuses(info.serverid as ServerId, this.from, decidedId(this.identity)))
+      return this.refuse(FOREIGN);
     if ((info.configVersion ?? 0) > this.#world.membership.version) {
       this.chart.send({ type: "BAD_PACKET", reason: "the learner has a newer configuration than its leader" });
       return;
@@ -245,6 +270,14 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.chart.send({ type: "ACKEPOCH", currentEpoch, lastZxid });
   }
 
+  get #leadersIdentity(): Identity | null {
+    return this.#world.identity?.of(this.chart.context.epoch as Epoch) ?? null;
+  }
+
+  #withIdentity(data: Buffer): Buffer {
+    return this.identity === undefined ? data : Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
+  }
+
   #perform(effect: LearnerHandlerEffect): void {
     const leader = this.#leader;
     switch (effect.type) {
@@ -260,13 +293,16 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "left.tell":
         return leader.left(this, effect.reason);
       case "history.send":
+        // The leader may have chosen an id since the learner introduced itself.
+        if (this.#world.identity?.refuses(this.sid, this.from, decidedId(this.identity), this.#leadersIdentity?.id))
+          return this.refuse(FOREIGN);
         return leader.sendHistory(this, effect.learnerZxid);
       case "packet.send":
         switch (effect.packet) {
           case "LEADERINFO":
             return this.link.send(PacketType.LEADERINFO, makeZxid(effect.epoch, 0), LEADERINFO_DATA);
           case "NEWLEADER": {
-            const config = Buffer.from(leader.configText, "utf8");
+            const config = this.#withIdentity(Buffer.from(leader.configText, "utf8"));
             this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
             // Live packets that were held back during a snapshot are sent from now on.
             return this.link.release();
@@ -275,7 +311,11 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
             // A learner answers no ping before this point, so answers are counted from here.
             this.pingsSent = 0;
             this.pingsAnswered = 0;
-            return this.link.send(PacketType.UPTODATE, -1, leader.recordsMoves ? RECORDS_MOVES : null);
+            return this.link.send(
+              PacketType.UPTODATE,
+              -1,
+              leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null,
+            );
         }
         return;
       case "link.close":
@@ -286,6 +326,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   }
 }
 
+const FOREIGN = "it belongs to another ensemble";
 /** Before a learner has acknowledged a history, it sends only short packets. */
 const MAX_GREETING_BYTES = 4096;
 /** A learner sends two packets in the handshake. */

@@ -18,7 +18,7 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ClientService } from "../../requests/client-service.ts";
-import type { Upstream, WriteRequest } from "../../requests/upstream.ts";
+import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
@@ -78,6 +78,8 @@ export class Primary implements Upstream {
   #held: (() => void)[] | null = null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
+  /** When sessions were last checked for expiry, and whether a quorum has answered a ping since. */
+  #lastCheck: { readonly atMs: number; readonly isConfirmed: boolean };
 
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
     this.#options = options;
@@ -87,6 +89,7 @@ export class Primary implements Upstream {
     this.serverId = options.self;
     const { replica, environment } = options;
     this.establishedAtMs = environment.monotonicMs();
+    this.#lastCheck = { atMs: this.establishedAtMs, isConfirmed: true };
     this.#containers = new ContainerManager(replica.database, options.containers);
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
@@ -202,6 +205,15 @@ export class Primary implements Upstream {
     this.syncFor(() => answer(valid));
   }
 
+  checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
+    const isAlive = this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
+    this.proof.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
+  }
+
+  keepAlive(sessions: readonly HeardSession[]): void {
+    for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
+  }
+
   /** The tracker knows this server's clients from `touch`. */
   renew(): void {
     this.proof.confirm(this.broadcast.lastCommitted, () => this.#options.service.renewed());
@@ -219,6 +231,7 @@ export class Primary implements Upstream {
   tick(): void {
     const nowMs = this.#options.environment.monotonicMs();
     this.#removeContainers();
+    if (this.mode === "leader" && !this.#hearsClients(nowMs)) return;
     const expired = this.tracker.expire(nowMs);
     for (const id of expired) {
       this.#options.counters.sessionsExpired++;
@@ -226,6 +239,23 @@ export class Primary implements Upstream {
     }
     if (expired.length > 0)
       this.#options.report({ level: "info", message: "sessions expired", data: { count: expired.length } });
+  }
+
+  /**
+   * Whether a quorum has answered a ping since sessions were last checked. Without that no lease is renewed, and servers
+   * turn their clients away. So a delay of the check, also by a pause of this process, is added to their sessions.
+   */
+  #hearsClients(nowMs: number): boolean {
+    const last = this.#lastCheck;
+    if (!last.isConfirmed) return false;
+    const intervalMs = this.#options.tickTimeMs / 2;
+    this.tracker.postpone(Math.round((nowMs - last.atMs) / intervalMs - 1) * intervalMs);
+    const check = { atMs: nowMs, isConfirmed: false };
+    this.#lastCheck = check;
+    this.proof.confirm(this.broadcast.lastCommitted, () => {
+      check.isConfirmed = true;
+    });
+    return true;
   }
 
   checkContainers(): void {

@@ -15,7 +15,13 @@ import { assert, required } from "../../../common/assert.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { ANY_ORDER, PacketType, type QuorumPacket, RENEWAL } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  ANY_ORDER,
+  PacketType,
+  type QuorumPacket,
+  RENEWAL,
+  SESSION_CHECK,
+} from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { MasterParts } from "../leader/learner-master.ts";
@@ -54,6 +60,8 @@ export class LearnerRole implements Upstream {
   observers: ObserverMaster | null = null;
   /** The configuration in the leader's NEWLEADER. */
   #configurationOfEpoch = "";
+  /** Those that the leader has not answered, in order. */
+  readonly #sessionChecks: ((isAlive: boolean) => void)[] = [];
 
   constructor(link: PacketLink, world: RoleWorld<LearnerParts>, chart: PeerChart) {
     this.world = world;
@@ -188,13 +196,26 @@ export class LearnerRole implements Upstream {
   /** Nothing to do: a learner reports active sessions with `renew`. */
   touch(): void {}
 
-  renew(sessions: readonly HeardSession[]): void {
+  checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
+    if (!this.connection.recordsMoves) return;
+    this.#sessionChecks.push(answer);
+    const writer = this.#writer;
+    writer.int64(sessionId);
+    writer.int(timeoutMs);
+    this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK, writer.take());
+  }
+
+  keepAlive(sessions: readonly HeardSession[]): void {
     const writer = this.#writer;
     for (const { sessionId, timeoutMs } of sessions) {
       writer.int64(sessionId);
       writer.int(timeoutMs);
     }
     this.report(writer.take());
+  }
+
+  renew(sessions: readonly HeardSession[]): void {
+    this.keepAlive(sessions);
     this.revalidate(RENEWAL, this.connection.recordsMoves ? ANY_ORDER : 0);
   }
 
@@ -232,6 +253,7 @@ export class LearnerRole implements Upstream {
     const reader = new JuteReader(packet.data);
     const sessionId = reader.int64() as SessionId;
     const valid = reader.bool();
+    if (packet.zxid === SESSION_CHECK) return this.#sessionChecks.shift()?.(valid);
     if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
     if (sessionId === RENEWAL) this.world.clients.renewed();
     else this.world.clients.revalidated(sessionId, valid);

@@ -2,14 +2,15 @@
  * The present members of this server's ensemble. Roles and cores read it whenever they need it and keep no copy,
  * because it can change while the server runs; charts are notified of changes by an event.
  */
-import type { QuorumConfig } from "../../../../spec/quorum.ts";
-import { counterOf, type Zxid } from "../../../../spec/vocabulary.ts";
+import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
+import { counterOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import {
   differences,
   type Membership,
   membershipText,
   parseMembership,
   quorumOf,
+  withUsableHosts,
 } from "../../config/ensemble/membership.ts";
 import { STANDALONE_NOTE } from "../../persistence/storage-facts.ts";
 import { AddressBook } from "./address-book.ts";
@@ -99,6 +100,16 @@ export class EnsembleMembership {
   /** The quorum rule: a quorum of the own configuration and of earlier configurations that still decide. */
   get quorum(): QuorumConfig {
     return this.#quorum;
+  }
+
+  /** Whether the server is in this configuration, or votes in another one that still decides. */
+  has(id: ServerId): boolean {
+    return isVoter(this.#quorum, id) || this.#current.servers.some((server) => server.id === id);
+  }
+
+  /** Whether the server is a member, or a member lists it. */
+  knows(id: ServerId): boolean {
+    return this.has(id) || this.addresses.of(id)?.quorumPort != null;
   }
 
   /** Text of the configuration as in /zookeeper/config. */
@@ -203,7 +214,8 @@ export class EnsembleMembership {
     if (leaders !== null && leaders.version > this.#current.version) this.#take(leaders);
   }
 
-  #take(next: Membership): void {
+  #take(given: Membership): void {
+    const next = withUsableHosts(given, this.#current);
     this.#needsVersion = false;
     this.#current = next;
     this.#own = quorumOf(next);

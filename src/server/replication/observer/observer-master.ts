@@ -6,15 +6,16 @@
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { PacketType, type QuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { PacketType, type QuorumPacket, SESSION_CHECK } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
+import type { Upstream } from "../../requests/upstream.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
 import type { LeaderConnection } from "../leader-connection.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
 
 /** The follower that serves the observers. */
-interface Follower {
+interface Follower extends Pick<Upstream, "checkSession"> {
   readonly connection: LeaderConnection;
   readonly leadersText: string;
   report(sessions: Buffer | null): void;
@@ -172,7 +173,12 @@ export class ObserverMaster extends LearnerMaster {
 
   #revalidate(handler: LearnerHandler, { type, zxid, data }: QuorumPacket): void {
     if (data?.length !== SESSION_BYTES) return handler.refuse("an observer sent a REVALIDATE of the wrong length");
-    this.resumes(data.readBigInt64BE() as SessionId, handler);
+    const sessionId = data.readBigInt64BE() as SessionId;
+    if (zxid === SESSION_CHECK) {
+      const session = { sessionId, timeoutMs: data.readInt32BE(8) };
+      return this.#follower.checkSession(session, (isAlive) => handler.revalidated(zxid, sessionId, isAlive));
+    }
+    this.resumes(sessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);
   }
 }

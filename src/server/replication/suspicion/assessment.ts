@@ -1,12 +1,17 @@
 /** What a server concludes at a beat. Most beats see what the one before saw, and keep its conclusions. */
-import { type Comparison, divergenceOf, type OwnComparison } from "../../../../spec/suspicion/divergence.ts";
-import { type Outlook, type Peer, statusOf, type Verdict, verdictOf } from "../../../../spec/suspicion/outlook.ts";
-import type { Zxid } from "../../../../spec/vocabulary.ts";
+
+import { type ClusterView, statusOf, type Verdict, verdictOf } from "../../../../spec/suspicion/cluster-view.ts";
+import { divergenceOf, type OwnComparison } from "../../../../spec/suspicion/divergence.ts";
+import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 
 /** Everything on which the conclusions depend. */
-export interface Observation extends Outlook {
-  readonly peers: readonly (Peer & Comparison)[];
+export interface Observation extends Omit<ClusterView, "peers"> {
+  /** The latest heartbeats of the members that are not silent. */
+  readonly heard: readonly { readonly id: ServerId; readonly heartbeat: Heartbeat }[];
+  /** The decided id of the ensemble. */
+  readonly ensemble: string | null;
+  readonly preVotes: boolean;
   readonly comparison: OwnComparison;
   readonly beatMs: number;
 }
@@ -23,18 +28,24 @@ export interface Assessment {
 /** Returns `last` if nothing has changed since. */
 export function assess(seen: Observation, last: Assessment | null): Assessment {
   if (last !== null && isSame(seen, last.seen)) return last;
-  const { quorum, own, peers, comparison, beatMs } = seen;
+  const { self, quorum, own, heard, ensemble, preVotes, comparison, beatMs } = seen;
+  const peers = heard.map(({ id, heartbeat }) => ({
+    id,
+    sharesIdentity: heartbeat.sender?.ensemble === ensemble,
+    ...heartbeat,
+  }));
+  const view = { ...seen, peers };
   const established = peers.filter(({ isEstablished }) => isEstablished);
   return {
     seen,
-    verdict: verdictOf(seen),
+    verdict: verdictOf(view),
     divergence: own.isEstablished ? divergenceOf(quorum, comparison, established) : null,
-    heartbeat: { hearsUs: true, beatMs, ...statusOf(seen), ...comparison },
+    heartbeat: { hearsUs: true, beatMs, ...statusOf(view, preVotes), ...comparison, sender: { sid: self, ensemble } },
   };
 }
 
 /** Compares plain data, so that a new field of an observation cannot be forgotten here. */
-function isSame(one: unknown, other: unknown): boolean {
+export function isSame(one: unknown, other: unknown): boolean {
   if (one === other) return true;
   if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return false;
   if (Array.isArray(one))

@@ -4,58 +4,50 @@
  */
 
 import { standing } from "../../../../spec/peer/setup.ts";
-import { type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
+import { votersOf } from "../../../../spec/quorum.ts";
+import type { Failing, LocalStatus } from "../../../../spec/suspicion/cluster-view.ts";
 import {
   BEATS_OF_SILENCE,
-  type Failing,
-  patienceFor,
-  type Standing,
-  type Verdict,
-} from "../../../../spec/suspicion/outlook.ts";
-import { type SuspicionEffect, suspicionMachine } from "../../../../spec/suspicion/suspicion.machine.ts";
+  type SuspicionEffect,
+  suspicionMachine,
+} from "../../../../spec/suspicion/suspicion.machine.ts";
 import { NO_EPOCH, type ServerId } from "../../../../spec/vocabulary.ts";
-import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
+import { ChartRunners, type ChartRunnersOptions, type RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { ElectionPort } from "../election/election-port.ts";
 import type { ElectionRole } from "../election/election-role.ts";
+import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
 import { MAX_EPOCHS_AHEAD } from "../plausibility-checks.ts";
 import type { Replica } from "../replica.ts";
-import { type Assessment, assess, type Observation } from "./assessment.ts";
+import { type Assessment, assess, isSame, type Observation } from "./assessment.ts";
+import { BeatTimers } from "./beat-timers.ts";
 
-export interface SuspicionOptions {
+export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   readonly config: ServerConfig;
-  readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite" | "backlogBytes">;
+  readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite" | "progress" | "backlogBytes">;
   readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly report: Reporter;
-  readonly charts: Charts;
+  readonly identity: { readonly id: string | null };
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
   /** null on a standalone server, which only watches its disk. */
   readonly election: ElectionRole | null;
-  readonly membership: { readonly quorum: QuorumConfig };
+  readonly membership: Pick<EnsembleMembership, "quorum" | "has">;
   /** The server that this learner has connected to. */
   learnsFrom(): ServerId | null;
 }
 
-/** A write that takes so long is a fault, and not the delay of a busy disk. */
-const STALLED_AFTER_MS = 2500;
-/** Fewer than a full disk needs to count as stalled, so that followers whose disks are full too have said so by then. */
-const SLOW_AFTER_BEATS = 2;
-
-/** How far the log may fall behind what the other servers commit, on a disk that has stalled and on a slow one. */
-const MOST_BACKLOG_BYTES = { stalled: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
-
-/** These verdicts end a role or an election, so the chart gets each, even if the one before was the same. */
-const DECISIVE: readonly Verdict["type"][] = ["LEADER_DESERTED", "LEADER_ENDED", "LEADER_APPOINTED", "EPOCH_OVERTAKEN"];
+/** How far the log may fall behind what the other servers commit, on a disk that has failed and on a slow one. */
+const MOST_BACKLOG_BYTES = { failed: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
 
 /** Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
@@ -72,60 +64,57 @@ const FAILINGS: Readonly<Record<Failing, string>> = {
 export class Suspicion {
   readonly chart: RunningChart<typeof suspicionMachine>;
   readonly #options: SuspicionOptions;
-  /** The write that the disk was working on at the last beat, and for how many beats. */
-  #write: number | null = null;
-  #writeBeats = 0;
-  /** The verdict of the last beat, and for how many beats in a row it has been drawn. */
-  #drawn = "NO_LEADER";
-  #drawnBeats = 0;
+  readonly #timers = new BeatTimers();
+  /** The disk's progress at the last beat, and at how many beats in a row a write has been waiting without any. */
+  #progress = 0;
+  #waitingBeats = 0;
   /** When each link was last heard, as of the last beat. */
   readonly #heardMs = new WeakMap<PacketLink, number>();
-  /** The last verdict that has counted. */
-  #lastVerdict = "NO_LEADER";
   #assessment: Assessment | null = null;
 
   constructor(options: SuspicionOptions) {
     this.#options = options;
-    this.chart = options.charts.run<typeof suspicionMachine, SuspicionEffect, object>(suspicionMachine, {
+    const { config } = options;
+    const charts = new ChartRunners({ ...options, timers: this.#timers.timers });
+    this.chart = charts.run<typeof suspicionMachine, SuspicionEffect, object>(suspicionMachine, {
       name: "suspicion",
-      input: () => undefined,
+      input: () => ({
+        self: config.serverId,
+        beatMs: beatMsOf(config),
+        syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
+        initLimitMs: config.initLimitTicks * config.tickTimeMs,
+      }),
       perform: (effect) => this.#perform(effect),
       handlers: () => ({}),
     });
   }
 
-  get isDiskStalled(): boolean {
-    return this.chart.matches("disk.stalled");
-  }
-
   /** The servers that are heard, and say that they have lost their history. */
   get withoutHistory(): ServerId[] {
-    return this.#heard.flatMap(({ id, currentEpoch }) => (currentEpoch === NO_EPOCH ? id : []));
+    return this.#heard.flatMap(({ id, heartbeat }) => (heartbeat.currentEpoch === NO_EPOCH ? id : []));
   }
 
   /** To be called after everything that has arrived was read. */
   beat(): void {
     const { config, peer, membership, roles, port } = this.#options;
     if (peer.done) return;
+    this.#timers.advance(beatMsOf(config));
     this.#watchDisk();
     this.#boundBacklog();
-    if (!port.hasHeartbeats) return;
+    if (!port.hasHeartbeats) return this.#timers.fireDue();
     port.beat(() => votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
     this.#watchLinks();
-    roles.leader?.pingLearners((sid) => port.contacts.has(sid));
+    roles.leader?.pingLearners((sid) => port.detectors.has(sid));
     let assessment = this.#assess();
-    const verdict = this.#verdict(assessment);
-    const isNews = verdict.type !== this.#lastVerdict || DECISIVE.includes(verdict.type);
-    this.#lastVerdict = verdict.type;
-    if (isNews) {
-      this.chart.send(verdict);
-      assessment = this.#assess();
-    }
+    const { state } = this.chart;
+    if (!isSame(assessment.verdict, this.chart.context.verdict)) this.chart.send(assessment.verdict);
+    this.#timers.fireDue();
+    if (this.chart.state !== state || this.chart.context.verdict === null) assessment = this.#assess();
     if (assessment.divergence !== null) {
       peer.send({ type: "TREE_DIFFERS", zxid: assessment.divergence });
       assessment = this.#assess();
     }
-    for (const id of port.contacts.keys()) port.tell(id, assessment.heartbeat);
+    for (const id of port.detectors.keys()) port.tell(id, assessment.heartbeat);
   }
 
   /** Sends a heartbeat between two beats. */
@@ -138,39 +127,39 @@ export class Suspicion {
     return this.#assessment;
   }
 
-  /** The latest heartbeats of the servers that are not silent. */
-  get #heard(): Observation["peers"] {
+  /** A server that may join the ensemble later gets heartbeats, but its own do not count. */
+  get #heard(): Observation["heard"] {
+    const { port, membership } = this.#options;
     const heard = [];
-    for (const { latest, isSilent } of this.#options.port.contacts.values())
-      if (latest && !isSilent) heard.push(latest);
+    for (const [id, { latest, isSilent }] of port.detectors)
+      if (latest && !isSilent && membership.has(id)) heard.push({ id, heartbeat: latest });
     return heard;
   }
 
-  #verdict({ seen: outlook, verdict }: Assessment): Verdict {
-    // A link that comes and goes can alternate these two, and votes decide nothing meanwhile.
-    const drawn = verdict.type === "HISTORY_ELSEWHERE" ? "LEADER_APPOINTED" : verdict.type;
-    this.#drawnBeats = drawn === this.#drawn ? this.#drawnBeats + 1 : 1;
-    this.#drawn = drawn;
-    if (this.#drawnBeats >= patienceFor(outlook, verdict)) return verdict;
-    return { type: outlook.own.leader === null ? "NO_LEADER" : "LEADER_WORKS" };
+  get #disk(): LocalStatus["disk"] {
+    if (this.chart.matches("disk.working")) return "works";
+    return this.chart.matches("disk.failed") ? "failed" : "busy";
   }
 
   #watchDisk(): void {
-    const { config, storage } = this.#options;
-    const write = storage.awaitedWrite;
-    this.#writeBeats = write !== null && write === this.#write ? this.#writeBeats + 1 : 0;
-    this.#write = write;
-    const limit = storage.diskIsFull ? 0 : STALLED_AFTER_MS / beatMsOf(config);
-    const isStalled = this.#writeBeats >= Math.max(BEATS_OF_SILENCE, limit);
-    if (isStalled && !this.isDiskStalled) this.chart.send({ type: "DISK_STALLED" });
-    else if (this.#writeBeats === 0 && this.isDiskStalled) this.chart.send({ type: "DISK_ANSWERED" });
+    const { chart } = this;
+    const { progress, awaitedWrite, diskIsFull } = this.#options.storage;
+    if (progress !== this.#progress || (awaitedWrite === null && this.#waitingBeats > 0)) {
+      const tookMs = Math.max(0, this.#waitingBeats - 1) * chart.context.beatMs;
+      // A fast write to a fast disk would change nothing.
+      if (tookMs > 0 || chart.context.writeMs > 0) chart.send({ type: "WRITE_ENDED", tookMs });
+      this.#progress = progress;
+      this.#waitingBeats = 0;
+    }
+    if (awaitedWrite !== null && ++this.#waitingBeats === 2) chart.send({ type: "WRITE_WAITS" });
+    if (diskIsFull && chart.accepts("DISK_FULL")) chart.send({ type: "DISK_FULL" });
   }
 
   /** A backlog shows that a quorum works without this disk, so this cannot end the roles of all servers. */
   #boundBacklog(): void {
     const { storage, peer, roles, report } = this.#options;
     const bytes = storage.backlogBytes;
-    if (bytes <= MOST_BACKLOG_BYTES[this.isDiskStalled ? "stalled" : "slow"] || !peer.hasTag("established")) return;
+    if (bytes <= MOST_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] || !peer.hasTag("established")) return;
     const message = "The disk does not keep up with the ensemble. This server leaves it until the disk has caught up.";
     report({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
     peer.send(
@@ -181,11 +170,11 @@ export class Suspicion {
   #watchLinks(): void {
     const { roles, learnsFrom, port } = this.#options;
     const { leader, learner } = roles;
-    for (const [id, contact] of port.contacts) {
+    for (const [id, detector] of port.detectors) {
       const link = id === learnsFrom() && learner !== null ? learner.connection.link : leader?.follower(id)?.link;
-      if (link === undefined) contact.linkQuietBeats = Number.POSITIVE_INFINITY;
+      if (link === undefined) detector.linkQuietBeats = Number.POSITIVE_INFINITY;
       else {
-        contact.linkQuietBeats = this.#heardMs.get(link) === link.lastHeardMs ? contact.linkQuietBeats + 1 : 1;
+        detector.linkQuietBeats = this.#heardMs.get(link) === link.lastHeardMs ? detector.linkQuietBeats + 1 : 1;
         this.#heardMs.set(link, link.lastHeardMs);
       }
     }
@@ -193,21 +182,27 @@ export class Suspicion {
 
   #observe(): Observation {
     const { config, replica, membership, roles, learnsFrom, port } = this.#options;
-    const { contacts } = port;
-    const own = this.#standing();
-    const leader = own.leader === null ? undefined : contacts.get(own.leader);
+    const { detectors } = port;
+    const own = this.#localStatus();
+    const heard = this.#heard;
+    const leader = own.leader === null ? undefined : detectors.get(own.leader);
     // Followers speak only when they are asked, so their silence begins a round trip later than the leader's.
+    // On a thin link the question may wait behind a large txn, while heartbeats pass.
     const isHeard = (id: ServerId): boolean => {
-      const contact = contacts.get(id);
-      const isNew = contact?.linkQuietBeats === Number.POSITIVE_INFINITY;
-      return contact === undefined || isNew || contact.linkQuietBeats <= 2 * contact.limit;
+      const detector = detectors.get(id);
+      const isNew = detector?.linkQuietBeats === Number.POSITIVE_INFINITY;
+      if (detector?.latest?.hearsUs && !detector.isSilent) return true;
+      return detector === undefined || isNew || detector.linkQuietBeats <= 2 * detector.limit;
     };
     return {
       self: config.serverId,
       quorum: membership.quorum,
       own,
-      peers: this.#heard,
-      others: port.channels.peers.filter((id) => contacts.get(id)?.latest == null && port.reaches(id)),
+      heard,
+      unsteady: heard.flatMap(({ id }) => (detectors.get(id)?.isUnsteady ? id : [])),
+      ensemble: this.#options.identity.id,
+      preVotes: this.chart.hasTag("preVotes"),
+      others: port.channels.peers.filter((id) => detectors.get(id)?.latest == null && port.reaches(id)),
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
       isLeaderSilent: learnsFrom() === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
       hasLeaderEnded: this.#hasLeaderEnded,
@@ -223,7 +218,7 @@ export class Suspicion {
    */
   #mayBeDeafTo(id: ServerId): boolean {
     const { roles, port } = this.#options;
-    const quietBeats = port.contacts.get(id)?.linkQuietBeats ?? 0;
+    const quietBeats = port.detectors.get(id)?.linkQuietBeats ?? 0;
     return roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
   }
 
@@ -232,26 +227,25 @@ export class Suspicion {
     const { leader, connectAttempts } = peer.context;
     if (leader === null || connectAttempts === 0 || !peer.matches("following") || !peer.hasTag("unconnected"))
       return false;
-    return port.contacts.has(leader) && !port.channels.reaches(leader);
+    return port.detectors.has(leader) && !port.channels.reaches(leader);
   }
 
   /** Votes can elect a server that never learns of it. Whoever waits for such a leader still has none. */
   get #isLooking(): boolean {
     const { peer, election, port } = this.#options;
     if (!peer.matches("following") || !peer.hasTag("unanswered")) return election?.chart.matches("looking") === true;
-    const leader = port.contacts.get(peer.context.leader as ServerId);
+    const leader = port.detectors.get(peer.context.leader as ServerId);
     return leader !== undefined && (leader.isSilent || leader.latest?.leader !== peer.context.leader);
   }
 
-  #standing(): Standing {
+  #localStatus(): LocalStatus {
     const { peer } = this.#options;
-    const disk = this.#writeBeats >= SLOW_AFTER_BEATS ? "slow" : "works";
     const isLooking = this.#isLooking;
     return {
       leader: peer.hasTag("hasRole") && !isLooking ? peer.context.leader : null,
       isLooking,
       isEstablished: peer.hasTag("established"),
-      disk: this.isDiskStalled ? "stalled" : disk,
+      disk: this.#disk,
       currentEpoch: peer.context.currentEpoch,
       zxid: standing(peer.context),
       acceptedEpoch: peer.context.acceptedEpoch,
@@ -259,9 +253,9 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, peer, election, counters, report, storage } = this.#options;
+    const { config, peer, election, counters, report } = this.#options;
     switch (effect.type) {
-      case "doubt.report": {
+      case "suspicion.report": {
         counters.leaderSuspicions++;
         const data = { leader: effect.leader, reason: FAILINGS[effect.failing] };
         return report({ level: "warn", message: "the leader is suspected", data });
@@ -275,7 +269,6 @@ export class Suspicion {
         const { server, epoch } = effect;
         const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
         report({ level: "warn", message, data: { server, epoch } });
-        this.#drawnBeats = 0;
         return peer.send({ type: "EPOCH_OVERTAKEN", epoch });
       }
       case "threat.report": {
@@ -290,7 +283,6 @@ export class Suspicion {
         report({ level: "info", message: "heartbeats have decided the election", data });
         if (peer.matches("following"))
           peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
-        this.#drawnBeats = 0;
         if (election?.chart.matches("looking")) election.chart.send({ type: "APPOINTED", vote: effect.vote });
         return;
       }
@@ -300,9 +292,7 @@ export class Suspicion {
         return report({ level: "error", message, data: { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] } });
       }
       case "stall.report": {
-        // A full disk has been reported already.
-        if (storage.diskIsFull) return;
-        const data = { code: "DISK_STALLED", sinceMs: Math.round(this.#writeBeats * beatMsOf(config)) };
+        const data = { code: "DISK_STALLED", sinceMs: this.#waitingBeats * beatMsOf(config) };
         return report({ level: "error", message: "The disk hangs: a write has not ended.", data });
       }
       case "recovery.report":

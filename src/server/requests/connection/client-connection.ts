@@ -6,7 +6,7 @@ import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
 import { Account } from "../scheduler/account.ts";
-import { connectionTable, isPaused } from "./connection-table.ts";
+import { awaitsSession, connectionTable, isPaused } from "./connection-table.ts";
 import { Handshake } from "./handshake.ts";
 import { Lease } from "./lease.ts";
 import { Login } from "./login.ts";
@@ -119,6 +119,11 @@ export class ClientConnection {
     }
     this.#sharedTo = to;
     this.#chunkBytes += to - from;
+  }
+
+  /** Whether the ensemble has yet to commit the creation of its session, or the move to this connection. */
+  get isOpening(): boolean {
+    return awaitsSession[this.state] || this.queue.awaitsMove;
   }
 
   /** Bytes that have not been passed to the socket. */

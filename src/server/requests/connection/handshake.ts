@@ -96,4 +96,8 @@ export class Handshake {
    * connection before they arrived.
    */
   mayBeAbandoned = false;
+  /** Whether its session has moved on to another connection. It may still read, but not write. */
+  isSuperseded = false;
+  /** Monotonic time in ms until which its requests have waited for its move. */
+  heldUntilMs = Number.NEGATIVE_INFINITY;
 }

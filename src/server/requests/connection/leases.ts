@@ -1,7 +1,7 @@
 /** Runs the lease-renewal chart, which says what a lease promises. */
 import {
   ANSWER_UNTIL,
-  CONFIRM_WITHIN,
+  confirmLimitMs,
   type LeaseEffect,
   type LeaseEvent,
   type LeaseHot,
@@ -40,6 +40,9 @@ export class Leases {
   #reported: ClientConnection[] = [];
   /** Monotonic time of the last `wait.begin`. */
   #waitBeganMs = 0;
+  /** How long this leader took for its last confirmation. */
+  #lastWaitMs = 0;
+  #tickedMs = 0;
 
   constructor(options: ServingOptions & { readonly charts: Charts }, connections: Connections) {
     this.#options = options;
@@ -56,6 +59,7 @@ export class Leases {
   /** A role starts, or with null ends. What the last leader has not confirmed is reported to the next one. */
   serve(upstream: Upstream | null): void {
     this.#upstream = upstream;
+    this.#lastWaitMs = 0;
     const mode = upstream?.mode;
     const isAlone = mode === "standalone" || mode === "read-only";
     this.send({ type: upstream === null ? "ROLE_ENDED" : isAlone ? "STARTED_ALONE" : "LEADER_FOUND" });
@@ -75,12 +79,19 @@ export class Leases {
    */
   admits({ timeoutMs }: ClientConnection): boolean {
     this.send({ type: "REPORT_DUE" });
-    if (table.next(this.state, table.events.REPORT_CONFIRMED) === UNEXPECTED) return true;
-    return this.#options.environment.monotonicMs() < this.#waitBeganMs + timeoutMs * CONFIRM_WITHIN;
+    if (!this.#awaitsConfirmation) return true;
+    return this.#options.environment.monotonicMs() < this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
   }
 
-  /** Called every half tick. */
+  get #awaitsConfirmation(): boolean {
+    return table.next(this.state, table.events.REPORT_CONFIRMED) !== UNEXPECTED;
+  }
+
+  /** Called every half tick. The leader learns of active clients even if its confirmations are late. */
   tick(): void {
+    if (this.#awaitsConfirmation)
+      this.#upstream?.keepAlive(this.#heard.filter(({ heardMs }) => heardMs >= this.#tickedMs));
+    this.#tickedMs = this.#options.environment.monotonicMs();
     if (this.#heard.length > 0) this.send({ type: "REPORT_DUE" });
   }
 
@@ -149,6 +160,7 @@ export class Leases {
   }
 
   #extend(nowMs: number): void {
+    this.#lastWaitMs = nowMs - this.#waitBeganMs;
     for (const connection of this.#reported.splice(0)) {
       if (nowMs < connection.lease.fromMs + connection.timeoutMs) connection.lease.fromMs = connection.lease.reportedMs;
       // The session may have expired before the report arrived. Its client finds out when it reconnects.
@@ -163,7 +175,7 @@ export class Leases {
     for (const connection of bySession.values()) {
       const { state, timeoutMs, lease } = connection;
       const runsOutMs = awaitsSession[state] ? nowMs : lease.fromMs + timeoutMs * SEND_AWAY_FROM;
-      const deadlineMs = Math.max(runsOutMs, this.#waitBeganMs + timeoutMs * CONFIRM_WITHIN);
+      const deadlineMs = Math.max(runsOutMs, this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs));
       if (deadlineMs <= nowMs) this.#connections.step(connection, "LEASE_ENDED");
       else nextMs = Math.min(nextMs, deadlineMs);
     }

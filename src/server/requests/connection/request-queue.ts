@@ -6,6 +6,7 @@ import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 
 export const writeTable = compileTable(forwardedWriteMachine);
 const RECEIVED = writeTable.initial;
+const MOVE = writeTable.state("move");
 const SYNCED = writeTable.state("synced");
 
 const SLAB_BYTES = 65_536;
@@ -124,6 +125,11 @@ export class RequestQueue {
     this.charge -= head.charge;
     this.work -= head.work;
     return head;
+  }
+
+  /** Whether all requests wait for the commit of the session's move to this connection. */
+  get awaitsMove(): boolean {
+    return this.head?.state === MOVE;
   }
 
   /** Whether a leader may have one of these writes. */

@@ -1,5 +1,6 @@
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
+import type { Charts } from "../../../common/charts/chart-runners.ts";
 import { type Cryptography, isSameSecret } from "../../../common/io/cryptography.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -21,7 +22,14 @@ const TELNET_INTERRUPT = 0xfff4fffd;
 /** The type of a TLS record with a ClientHello, and the first byte of its version. */
 const TLS_HANDSHAKE = 0x1603;
 
+/** If a move takes longer, its client is answered before the commit. */
+const SLOW_MOVE_MS = 100;
+const slowMoveTimer = ({ socket }: ClientConnection): string => `client.${socket}:move`;
+
 export interface OpeningsOptions extends ServingOptions {
+  readonly charts: Pick<Charts, "timers">;
+  /** The session of this connection lives, and its move is not committed yet. */
+  readonly alive: (connection: ClientConnection) => void;
   readonly cryptography: Cryptography;
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
@@ -68,7 +76,7 @@ export class SessionOpening {
     const { environment, config } = this.#options;
     this.#sessionIds ??= new SessionIds(upstream.serverId, environment, config.sessionSecret !== null);
     for (const connection of this.#connections.all.values()) {
-      if (awaitsSession[connection.state]) this.#askAgain(connection, upstream, newEpoch);
+      if (connection.isOpening) this.#askAgain(connection, upstream, newEpoch);
       else if (awaitsFirstFrame[connection.state] && connection.handshake.greeted) this.takeFirstFrame(connection);
     }
   }
@@ -150,14 +158,18 @@ export class SessionOpening {
   }
 
   /**
-   * A txn says that the session has a new connection, so any other one ends. The move of a waiting connection precedes its
-   * confirmation. If there are two moves, nobody knows which connection the client has opened last.
+   * A txn says that the session has a new connection, so no other one may write. An idle one stays: if it were closed,
+   * its client would take the session back. The move of a waiting connection precedes its confirmation. If there are two
+   * moves, nobody knows which connection the client has opened last.
    */
   moved(sessionId: SessionId, zxid: Zxid): void {
     this.#movedAt.set(sessionId, zxid);
     const connection = this.#connections.bySession.get(sessionId);
     if (connection === undefined) return;
-    if (!awaitsSession[connection.state] || ++connection.handshake.moves > 1) this.#connections.end(connection);
+    const { handshake, queue, account, isOpening } = connection;
+    handshake.isSuperseded = !isOpening;
+    if (isOpening ? ++handshake.moves > 1 : queue.length > 0 || account.deferred !== null)
+      this.#connections.end(connection);
   }
 
   sessionClosed(sessionId: SessionId): void {
@@ -173,6 +185,7 @@ export class SessionOpening {
   /** The ensemble has confirmed the session, so its client gets an answer. */
   confirm(connection: ClientConnection): void {
     const { sessionId, timeoutMs } = connection;
+    this.#options.charts.timers.clear(slowMoveTimer(connection));
     const password = this.#passwords.of(sessionId);
     writeConnectResponse(connection.output(), sessionId, password, timeoutMs, this.#readOnlyByte(connection));
     this.#countSent(connection);
@@ -224,8 +237,10 @@ export class SessionOpening {
     // The next leader will know only the timeout with which the session was created.
     const createdWithMs = upstream.mode === "standalone" ? undefined : this.#options.database.sessions.get(sessionId);
     connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
-    if (!this.#leases.admits(connection))
+    if (!this.#leases.admits(connection)) {
+      upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
       return this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
+    }
     // A session has only one connection: the latest one of its client.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
@@ -234,6 +249,17 @@ export class SessionOpening {
       lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen) || connection.socket < (previous?.socket ?? 0);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
+    if (!awaitsSession[connection.state]) return;
+    const check = () => this.#checkSession(connection);
+    this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
+  }
+
+  /** A client that is not answered in time tries the next server, where its move would take as long again. */
+  #checkSession(connection: ClientConnection): void {
+    if (!awaitsSession[connection.state]) return;
+    this.#upstream?.checkSession(connection, (isAlive) => {
+      if (isAlive && awaitsSession[connection.state]) this.#options.alive(connection);
+    });
   }
 
   #attach(connection: ClientConnection, sessionId: SessionId): void {

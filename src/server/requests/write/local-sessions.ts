@@ -92,6 +92,16 @@ export class LocalSessions implements Upstream {
     if (!this.#tracker.isLocal(sessionId)) this.#role.touch(sessionId, timeoutMs);
   }
 
+  checkSession(session: HeardSession, answer: (isAlive: boolean) => void): void {
+    this.#role.checkSession(session, (isAlive) => answer(isAlive || this.has(session.sessionId)));
+  }
+
+  keepAlive(sessions: readonly HeardSession[]): void {
+    const nowMs = this.#options.environment.monotonicMs();
+    for (const { sessionId, timeoutMs } of sessions) this.#tracker.touch(sessionId, timeoutMs, nowMs);
+    this.#role.keepAlive(sessions);
+  }
+
   renew(sessions: readonly HeardSession[]): void {
     this.#role.renew(sessions);
   }

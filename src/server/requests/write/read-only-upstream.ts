@@ -37,6 +37,10 @@ export class ReadOnlyUpstream implements Upstream {
     this.#options.unknown(sessionId);
   }
 
+  checkSession(): void {}
+
+  keepAlive(): void {}
+
   touch(): void {}
 
   renew(): void {}

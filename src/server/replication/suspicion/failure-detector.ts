@@ -2,8 +2,7 @@
  * Decides whether one other server is silent. It counts this server's own beats and reads no clock, so a pause of this
  * process is one beat, after which it has read what arrived meanwhile.
  */
-import { BEATS_OF_SILENCE, type Peer } from "../../../../spec/suspicion/outlook.ts";
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 
 /** A gap of more than so many limits was an outage, which says nothing about usual delays. */
@@ -11,22 +10,22 @@ const OUTAGE = 3;
 /** The longest gap is forgotten by half within some 350 beats. */
 const FADING = 0.998;
 
-export class Contact {
+export class FailureDetector {
   /** null before the first one. It stays the same object while heartbeats repeat it. */
-  latest: (Heartbeat & Peer) | null = null;
+  latest: Heartbeat | null = null;
   /** Beats since anything has arrived on its election channel. */
   quietBeats = 0;
   /** Beats since anything has arrived on the link between leader and learner, if there is one. */
   linkQuietBeats = Number.POSITIVE_INFINITY;
-  readonly #id: ServerId;
   readonly #beatMs: number;
-  #received: Heartbeat | null = null;
+  readonly #syncLimitBeats: number;
+  #unsteadyBeats = 0;
   #peersBeatMs = 0;
   #longestGap = 0;
   #isConnected = true;
 
-  constructor(id: ServerId, beatMs: number) {
-    this.#id = id;
+  constructor(beatMs: number, syncLimitMs: number) {
+    this.#syncLimitBeats = syncLimitMs / beatMs;
     this.#beatMs = beatMs;
   }
 
@@ -45,11 +44,17 @@ export class Contact {
     return !this.#isConnected || this.isOverdue;
   }
 
+  /** Whether it has come back from a silence, and has not been heard for twice that time since, or for syncLimit. */
+  get isUnsteady(): boolean {
+    return this.#unsteadyBeats > 0;
+  }
+
   /** null: something other than a heartbeat. */
   heard(heartbeat: Heartbeat | null): void {
-    if (heartbeat !== null && heartbeat !== this.#received) {
-      this.#received = heartbeat;
-      this.latest = { id: this.#id, ...heartbeat };
+    if (this.isOverdue && this.#isConnected)
+      this.#unsteadyBeats = Math.max(this.#unsteadyBeats, Math.min(2 * this.quietBeats, this.#syncLimitBeats));
+    if (heartbeat !== null) {
+      this.latest = heartbeat;
       this.#peersBeatMs = heartbeat.beatMs;
     }
     if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit)
@@ -61,12 +66,12 @@ export class Contact {
   /** What it said last may have been said by a process that has ended. */
   disconnected(): void {
     this.#isConnected = false;
-    this.#received = null;
     this.latest = null;
   }
 
   beat(): void {
     this.quietBeats++;
+    this.#unsteadyBeats--;
     this.#longestGap *= FADING;
   }
 }

@@ -1,17 +1,16 @@
 import { expect, test } from "vitest";
-import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
-import { Contact } from "./contact.ts";
+import { FailureDetector } from "./failure-detector.ts";
 
 /** After heartbeats with these gaps, in beats of 100 ms: how many beats it takes until the server is silent. */
 function limitAfter(gaps: readonly number[], beatMs = 100): number {
-  const contact = new Contact(1 as ServerId, 100);
+  const detector = new FailureDetector(100, 10_000);
   for (const gap of gaps) {
-    for (let beat = 0; beat < gap; beat++) contact.beat();
-    contact.heard({ beatMs } as Heartbeat);
+    for (let beat = 0; beat < gap; beat++) detector.beat();
+    detector.heard({ beatMs } as Heartbeat);
   }
   let beats = 0;
-  for (; !contact.isSilent; beats++) contact.beat();
+  for (; !detector.isSilent; beats++) detector.beat();
   return beats;
 }
 
