@@ -2,9 +2,10 @@
 import { join, relative, resolve } from "node:path";
 import { type OptionsOf, runTool } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
+import { compare } from "../calm/compare.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
-import { command, list, plansOf } from "./options.ts";
+import { command, comparisonOf, folderName, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { Recorder } from "./recorder.ts";
 import { type RunResult, run } from "./run.ts";
@@ -13,15 +14,21 @@ import type { RunPlan } from "./tiers.ts";
 
 /** 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or the tools failed. */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 async function main(options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
     process.stdout.write(list());
     return EXIT.fine;
   }
+  if (options.compare !== undefined) {
+    // The servers end with this process.
+    for (const name of SIGNALS) process.on(name, () => process.exit(EXIT.interrupted));
+    return EXIT[await compare(comparisonOf(options, options.compare), (line) => process.stdout.write(`${line}\n`))];
+  }
   const plans = plansOf(options);
   const interruption = new AbortController();
-  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  for (const name of SIGNALS) {
     process.on(name, () => {
       if (!interruption.signal.aborted) process.stdout.write(`\n${name}: every process that was started is ended.\n`);
       interruption.abort();
@@ -37,8 +44,7 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
 }
 
 async function one(plan: RunPlan, out: string, title: string, signal: AbortSignal): Promise<number> {
-  const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[:T]/g, "-");
-  const directory = join(out, `${stamp}-${plan.seed}`);
+  const directory = join(out, folderName(plan.seed));
   const progress = new Progress();
   progress.say(`${title}${plan.command}`);
   progress.say(`folder: ${relative(process.cwd(), directory)}`);

@@ -3,6 +3,8 @@ import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { atLeast, commandLine, integer, type OptionsOf } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import type { ComparisonPlan } from "../calm/compare.ts";
+import { SCENARIOS } from "../calm/scenarios.ts";
 import { isBuild } from "../cluster/launch.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
@@ -35,7 +37,16 @@ export const command = commandLine(
   )
   .option("--server-build <dir>", "tests another build, such as an earlier one or one with a planted fault", buildIn)
   .option("--out <dir>", "directory for the run folders", "runs")
-  .option("--list", "shows the names of workloads and nemeses")
+  .option("--list", "shows the names of workloads, nemeses and scenarios")
+  .addOption(
+    new Option(
+      "--compare [a,b]",
+      "runs lasting faults on Zoetrope and on Apache ZooKeeper, each for --seconds, and shows how much they disturb",
+    )
+      .argParser(namesOf(SCENARIOS))
+      .preset("all")
+      .conflicts(["tier", "peer", "load", "workload", "nemesis"]),
+  )
   .optionsGroup("One run instead of a tier:")
   .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), ["register", "pipeline", "watch"])
   .option(
@@ -49,7 +60,7 @@ export const command = commandLine(
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);
 
 export function plansOf(options: OptionsOf<typeof command>): readonly RunPlan[] {
-  const { seed = 1 + Math.floor(Math.random() * 1e6), load, peer, serverBuild = null } = options;
+  const { seed = anySeed(), load, peer, serverBuild = null } = options;
   const subject = { seed, load, kind: peer === "zookeeper" ? "apache" : peer, serverBuild } as const;
   if (SINGLE_RUN.every((name) => command.getOptionValueSource(name) === "default"))
     return tierPlans(options.tier, subject);
@@ -57,8 +68,23 @@ export function plansOf(options: OptionsOf<typeof command>): readonly RunPlan[] 
   return [planRun({ ...subject, servers, seconds, workloads, nemeses })];
 }
 
+export function comparisonOf(options: OptionsOf<typeof command>, names: readonly string[]): ComparisonPlan {
+  const { seed = anySeed(), seconds, servers, serverBuild = null, out } = options;
+  if (servers < 3) command.error("A comparison needs at least 3 servers.");
+  const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
+  return { scenarios, seed, seconds, servers, serverBuild, directory: resolve(out, "comparisons", folderName(seed)) };
+}
+
+export function folderName(seed: number): string {
+  return `${new Date().toISOString().slice(0, 19).replaceAll(/[:T]/g, "-")}-${seed}`;
+}
+
+function anySeed(): number {
+  return 1 + Math.floor(Math.random() * 1e6);
+}
+
 export function list(): string {
-  return `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n`;
+  return `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n\nScenarios for --compare\n${tableOf(SCENARIOS)}\n`;
 }
 
 function tableOf(items: readonly Described[]): string {

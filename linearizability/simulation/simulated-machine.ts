@@ -186,6 +186,16 @@ export class SimulatedMachine implements Machine {
     };
   }
 
+  /** Unlike `slowDisk`, this delays only syncs, and they end however slow they are. */
+  slowSyncs(ms: number): Lift {
+    const lift = this.slowDisk(0);
+    this.process.syncDelayMs = ms;
+    return () => {
+      this.process.syncDelayMs = 0;
+      this.#options.time.clock.after(ms, lift);
+    };
+  }
+
   failWrites(code: "EIO" | "ENOSPC"): Lift {
     return within(this.#diskErrors, { code });
   }

@@ -115,6 +115,10 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return this.#configuration(id).active.has(path);
   }
 
+  accepts(id: number, type: string): boolean {
+    return this.#configuration(id).lists(type);
+  }
+
   hasTag(id: number, tag: TagOf<M>): boolean {
     return this.#configuration(id).tags.has(tag);
   }

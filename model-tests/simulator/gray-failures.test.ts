@@ -42,9 +42,9 @@ describe.for([3, 5])("of %i servers", (servers) => {
       1000,
       (world, leader) => world.servers.forEach((it) => void world.network.cut(leader.name, it.name)),
     ],
-    // 2.5 s until it counts as stalled, up to five beats, the finalize wait for its vote, and the synchronization.
+    // initLimit until it counts as failed, up to six beats, the finalize wait for its vote, and the synchronization.
     "has a disk that hangs": [
-      2500 + 500 + 200 + 50,
+      20_000 + 600 + 200 + 50,
       (_, leader) => {
         leader.isDiskStalled = true;
       },
@@ -124,7 +124,7 @@ test("a server that has lost its history does not help to give up a leader", asy
   writeAt(world, other);
   wiped.crash(false);
   leader.isDiskStalled = true;
-  await world.run(4000);
+  await world.run(22_000);
   for (const area of ["log", "snap"] as const)
     for (const file of [...wiped.disk.files(area).keys()]) wiped.disk.remove(area, file);
   wiped.configure(configOf(wiped.id, [1, 2, 3], { servers: 3, config: "db.autocreate=false" }));
@@ -134,7 +134,7 @@ test("a server that has lost its history does not help to give up a leader", asy
   expect(world.serving()).toEqual([wiped, other]);
 });
 
-test("a vote for a server that cannot lead does not wait for ever, since Apache's servers may have adopted it", async () => {
+test("a vote for a server that cannot lead does not block the election if Apache's servers have adopted it", async () => {
   const { world } = await serving(5);
   for (const server of world.servers) server.crash(false);
   world
@@ -159,13 +159,12 @@ test("a vote for a server that cannot lead does not wait for ever, since Apache'
   expect(await world.until(() => [1, 2, 3].includes(world.leader()?.id ?? 0), 45_000)).toBe(true);
 });
 
-test("nobody adopts the vote for a server that says that it reaches no quorum", async () => {
+test("if the server with the best vote reaches no quorum, another one leads", async () => {
   const { world, leader } = await serving(5);
   for (const id of [2, 3, 5]) cutBothWays(world, world.server(4), world.server(id));
   await world.run(12_000);
   leader.crash(false);
-  const { election } = world.server(1).server!.member;
-  expect(await world.until(() => election!.chart.context.proposal.leader === 4, 3000)).toBe(false);
+  await world.run(3000);
   expect(world.leader()?.id).toBe(3);
 });
 
@@ -217,7 +216,9 @@ test("a hanging disk is reported, its server is not ready, and it follows when t
   writeAt(world, followers[0]!);
   leader.isDiskStalled = true;
   await world.run(5000);
-  expect([logged(leader, "The disk hangs"), leader.server?.view.mode()]).toEqual([true, null]);
+  expect([logged(leader, "The disk hangs"), leader.server?.view.mode()]).toEqual([true, "leader"]);
+  await world.run(17_000);
+  expect(leader.server?.view.mode()).toBeNull();
   leader.isDiskStalled = false;
   await world.run(1000);
   expect([logged(leader, "The disk works again"), leader.server?.view.mode()]).toEqual([true, "follower"]);
@@ -228,7 +229,7 @@ test("if all disks hang, the leader stays", async () => {
   writeAt(world, followers[0]!);
   await world.run(200);
   for (const server of world.servers) server.isDiskStalled = true;
-  await world.run(8000);
+  await world.run(25_000);
   expect(world.serving()).toHaveLength(3);
 });
 

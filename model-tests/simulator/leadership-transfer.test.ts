@@ -78,6 +78,8 @@ test("each server becomes the leader in turn, and no client of any server notice
       refusal: null,
     });
     expect(load.answered).toBeGreaterThan(before + 20);
+    // The observer may have to ask twice for the leader. If it missed an epoch, it would close its connections.
+    expect(await world.until(() => world.serving().length === 4, 200)).toBe(true);
   }
   await load.stop();
   expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });

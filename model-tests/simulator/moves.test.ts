@@ -228,3 +228,38 @@ test.for([true, false])(
     expect([replies.length, master.server!.service.connectionCount]).toEqual(recorded ? [1, 1] : [0, 0]);
   },
 );
+
+test("an idle connection stays when its session moves, and reads, but cannot write", async () => {
+  const world = await ensemble(1);
+  const [first, second] = [await dial(world, world.server(1)), await dial(world, world.server(2))];
+  await second(greeting(sessionIn(await first(greeting(0n)))));
+  const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
+  expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);
+  expect(await errorOf(first, SET_OLD)).toBe(ErrorCode.CONNECTIONLOSS);
+  expect(await errorOf(second, SET_OLD)).toBe(ErrorCode.OK);
+});
+
+test.for(["leader", "follower", "observer"])(
+  "while its move to a %s waits for the disks, a client gets its session and its pings, and nothing else",
+  async (mode) => {
+    const world = await ensemble(1);
+    const old = await dial(world, world.server(2));
+    const sessionId = sessionIn(await old(greeting(0n)));
+    for (const server of world.servers) server.isDiskStalled = true;
+    await old(SET_OLD);
+    const moved = await dial(world, world.servers.find(({ server }) => server?.view.mode() === mode)!);
+    await moved(greeting(sessionId));
+    await world.run(200);
+    expect(sessionIn(await moved())).toBe(sessionId);
+    const early = await moved(
+      request(4, ...op.getData("/")),
+      request(-2, ...op.ping),
+      request(5, ...op.setData("/", "new")),
+    );
+    expect(early.map((reply) => headerOf(reply).xid)).toEqual([-2]);
+    for (const server of world.servers) server.isDiskStalled = false;
+    await world.run(100);
+    const [read, written] = await moved();
+    expect([read?.includes("old"), headerOf(written).err]).toEqual([true, ErrorCode.OK]);
+  },
+);

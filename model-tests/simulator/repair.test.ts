@@ -348,7 +348,7 @@ describe("under a lasting fault of the disk", () => {
     const zk = world.client({ servers: `${leader.name}:2181` });
     for (let i = 0; i < 80; i++) {
       await world.get(zk.setData("/", megabyte));
-      await world.run(100);
+      await world.run(500);
     }
     expect(codes(victim)).toContain("DISK_BEHIND");
     expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);

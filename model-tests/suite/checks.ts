@@ -4,6 +4,7 @@ import type { Check, Mutant } from "../checker/check.ts";
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
 import { CONTENDER_CHECKS } from "../models/contender-model.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
+import { IDENTITY_CHECKS, IDENTITY_MUTANTS } from "../models/identity-model.ts";
 import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
 import { LOGIN_CHECKS } from "../models/login/login-model.ts";
 import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-checks.ts";
@@ -42,6 +43,7 @@ export const CHECKS: readonly Check[] = [
   ...zabTla,
   ...ZAB_CHECKS,
   ...LOGIN_CHECKS,
+  ...IDENTITY_CHECKS,
   ...ELECTION_CHECKS,
   ...JOINED_CHECKS,
   ...RECONFIG_CHECKS,
@@ -54,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ZAB_MUTANTS,
   ...ZAB_PRODUCTION_MUTANTS,
   ...LOGIN_MUTANTS,
+  ...IDENTITY_MUTANTS,
   ...ELECTION_MUTANTS,
   ...JOINED_MUTANTS,
   ...RECONFIG_MUTANTS,

@@ -262,14 +262,25 @@ const all = [
     CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000) }),
   }),
   samples(serverConnectionMachine, none, {}),
-  samples(suspicionMachine, none, {
-    LEADER_MISSED: record({ leader: server, failing }),
-    LEADER_DESERTED: record({ leader: server, failing }),
-    LEADER_APPOINTED: record({ vote }),
-    EPOCH_OVERTAKEN: record({ server, epoch }),
-    OTHER_HISTORY: record({ server, epoch }),
-    HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
-  }),
+  samples(
+    suspicionMachine,
+    record({ self: server, beatMs: pick(100), syncLimitMs: pick(10_000), initLimitMs: pick(20_000) }),
+    {
+      LEADER_SUSPECTED: record({
+        leader: server,
+        failing,
+        isEstablished: fc.boolean(),
+        quorum: pick("none", "with us", "without us"),
+        heard: fc.array(server, { maxLength: 2 }),
+      }),
+      LEADER_CLAIMED: record({ leader: server }),
+      CANDIDATE_FOUND: record({ vote }),
+      WRITE_ENDED: record({ tookMs: pick(0, 1500) }),
+      EPOCH_OVERTAKEN: record({ server, epoch }),
+      OTHER_HISTORY: record({ server, epoch }),
+      HISTORY_ELSEWHERE: record({ ahead: fc.array(server, { maxLength: 2 }) }),
+    },
+  ),
   samples(storageMachine, none, {
     DAMAGE_FOUND: record({ damage: failure }),
     DISTRUSTED: record({ damage: failure }),

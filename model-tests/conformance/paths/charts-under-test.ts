@@ -15,6 +15,7 @@ import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.mac
 import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
+import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
 import type { Alphabet } from "./pair-graph.ts";
 import type { Rig } from "./replay.ts";
@@ -36,6 +37,7 @@ import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
 import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-rig.ts";
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
+import { SUSPICION_INPUT, SuspicionRig, suspicionAlphabet } from "./rigs/suspicion-rig.ts";
 import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
 import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts";
 
@@ -267,6 +269,18 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: leaseRenewalMachine,
     settings: [
       { name: "of a server", leastPairs: 139, input: undefined, alphabet: leaseAlphabet, rig: () => new LeaseRig() },
+    ],
+  },
+  {
+    machine: suspicionMachine,
+    settings: [
+      {
+        name: "of a voter",
+        leastPairs: 400,
+        input: SUSPICION_INPUT,
+        alphabet: suspicionAlphabet,
+        rig: () => new SuspicionRig(),
+      },
     ],
   },
   {

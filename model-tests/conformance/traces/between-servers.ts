@@ -48,7 +48,7 @@ export class CrossServerCheck {
     received.lines.push(line);
   }
 
-  voteSent(from: number, to: number, vote: string): void {
+  voteSent(from: number, to: number | "any", vote: string): void {
     this.#votesSent.add(`${from}>${to} ${vote}`);
   }
 
@@ -88,7 +88,8 @@ export class CrossServerCheck {
       });
     }
     for (const [vote, { from, file, line }] of this.#votesReceived) {
-      if (!this.#traced.has(from) || this.#votesSent.has(vote)) continue;
+      if (!this.#traced.has(from) || this.#votesSent.has(vote) || this.#votesSent.has(vote.replace(/>\d+/, ">any")))
+        continue;
       throw new TraceRefused({
         rule: "sent",
         file,

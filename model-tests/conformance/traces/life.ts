@@ -275,6 +275,11 @@ export class Life implements Surroundings {
   }
 
   #effects(name: string, chart: ChartReplay): void {
+    if (name === "election" && chart.state === "settled.established") {
+      // New election connections begin with this notification.
+      const { leader, zxid, electionEpoch, peerEpoch } = chart.context["proposal"] as Vote;
+      this.crossing.voteSent(this.self, "any", [this.#role(leader), leader, zxid, electionEpoch, peerEpoch].join(" "));
+    }
     const sid = chart.context["sid"] ?? -1;
     for (const effect of chart.asked) {
       const fact = effected(effect, sid);

@@ -18,6 +18,8 @@ export const INVARIANTS = [
 export const NO_COMPLAINT = "NoComplaint";
 /** Within half a minute after the last fault, all servers serve in their roles and all clients are answered or have expired. */
 export const RECOVERS = "Recovers";
+/** The first leader stays, or is replaced in time, as the setting says. */
+export const CALM = "Calm";
 
 export type Goal =
   | "DIFF"

@@ -16,7 +16,7 @@ import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";
 import type { Fault, FaultTarget } from "./faults.ts";
-import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
+import { CALM, type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
 import { type Call, FIRST_XID, numberOf, ScriptedClient } from "./scripted-client.ts";
 
 export interface Setting {
@@ -39,6 +39,8 @@ export interface Setting {
   readonly apacheMasters?: boolean;
   /** A run lasts at least so long, even if the clients have nothing to do. */
   readonly lastsMs?: number;
+  /** Whether the first leader must stay, or within how many ms after the first fault another one must be established. */
+  readonly leader?: "stays" | { readonly replacedWithinMs: number };
 }
 
 interface ClientScript {
@@ -235,6 +237,11 @@ class Run implements FaultTarget {
 
   #inject(fault: Fault): void {
     this.#happened(() => `>>> ${fault.kind} ${fault.detail}`);
+    const { leader } = this.#setting;
+    if (typeof leader === "object" && this.#faults.length === 0)
+      this.ensemble.clock.after(leader.replacedWithinMs, () => {
+        if (this.#ghost.epochs.length === 1) this.#fail(CALM, "the leader has not been replaced");
+      });
     this.#faults.push(fault);
     fault.inject(this);
     this.#pointsMs = [this.#nowMs];
@@ -266,6 +273,7 @@ class Run implements FaultTarget {
     } while (!this.#until(isCalm) || !this.#clients.every(isSynced));
     for (const client of this.#clients) client.settled = client.phase === "connected";
     this.#check();
+    if (this.#setting.leader === "stays" && this.#ghost.epochs.length > 1) this.#fail(CALM, "the leader was replaced");
     this.#noteGoals();
   }
 

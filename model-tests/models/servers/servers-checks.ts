@@ -140,9 +140,55 @@ export const LATE_WRITE: ServersBounds = {
   A: ONE_WRITE,
   B: READS,
   stages: [
-    { withinMs: 1, faults: [freeze(1, SHORT_MS), stallLink("s1", "s3", SHORT_MS)] },
+    {
+      withinMs: 1,
+      faults: [freeze(1, SHORT_MS), stallLink("s1", "s3", SHORT_MS), lateConnection("A", "present", SHORT_MS)],
+    },
     { withinMs: 2, faults: [giveUp("A")] },
     { withinMs: 12, faults: [crash(3, 10), giveUp("A")] },
+  ],
+  goals: ["a client moves", "an unanswered write takes effect"],
+};
+
+/** The suspicion chart with the election: the leader freezes, and a follower is slow at any point of what follows. */
+export const FROZEN_LEADER: ServersBounds = {
+  name: "frozen leader",
+  A: ONE_WRITE,
+  B: READS,
+  leader: { replacedWithinMs: 2000 },
+  stages: [
+    ...atOnce(freeze(3, 2100)),
+    {
+      withinMs: 700,
+      faults: [freeze(1, SHORT_MS), freeze(2, SHORT_MS), stallLink("s2", "s1", SHORT_MS)],
+    },
+  ],
+  goals: [],
+};
+
+/** One follower misses the leader, while something else is slow. */
+export const FALSE_ALARM: ServersBounds = {
+  name: "false alarm",
+  A: ONE_WRITE,
+  B: READS,
+  leader: "stays",
+  stages: [
+    ...atOnce(stallLink("s3", "s1", 1500)),
+    { withinMs: 700, faults: [freeze(2, 1500), freeze(3, 300), stallDisk(3, 3000)] },
+  ],
+  goals: [],
+};
+
+/** The client is answered before its move is committed, while its old write is still under way. */
+export const EARLY_ANSWER: ServersBounds = {
+  name: "early answer",
+  A: ONE_WRITE,
+  B: READS,
+  stages: [
+    ...atOnce(stallDisk(2, 300), stallDisk(3, 300)),
+    { withinMs: 1, faults: [freeze(1, 900)] },
+    ...atOnce(giveUp("A")),
+    { withinMs: 310, faults: [crash(3, 10), crash(2, 10), reset("s2", "s3"), giveUp("A")] },
   ],
   goals: ["a client moves", "an unanswered write takes effect"],
 };
@@ -676,6 +722,9 @@ export const SERVERS_CHECKS: readonly Check[] = [
   APACHES_OBSERVER,
   APACHES_FOLLOWER,
   APACHE_MASTER,
+  FROZEN_LEADER,
+  FALSE_ALARM,
+  EARLY_ANSWER,
 ].map((bounds) => ({
   name: `servers/${bounds.name}`,
   bounds: serversBoundsText(bounds),

@@ -6,7 +6,7 @@
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { FAULT_KINDS, type Fault } from "./faults.ts";
-import { type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
+import { CALM, type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
 import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
 
 export interface ServersBounds extends Setting {
@@ -23,7 +23,7 @@ export interface ServersBounds extends Setting {
 /** For each stage so far: the index of its fault, and its point. */
 type Schedule = readonly (readonly [fault: number, point: number])[];
 
-const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), NO_COMPLAINT, RECOVERS];
+const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), NO_COMPLAINT, RECOVERS, CALM];
 
 /** `run`: a mutant passes the function from its own copy of the code. */
 export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Schedule> {

@@ -191,6 +191,10 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
     this.#outputs.push({ type: "submit", request });
   }
 
+  /** Only timers call these two. */
+  checkSession(): void {}
+  keepAlive(): void {}
+
   /** The clock of these servers stands still, so no lease runs out. */
   renew(): void {
     this.#service.renewed();

@@ -48,7 +48,8 @@ export class IsolatedElectionRole {
         socket += 2;
         return socket;
       },
-      voted: (_, deliver) => deliver(),
+      voted: (_, deliver) => deliver(false),
+      identity: { id: null, refuses: () => false },
       role: () => this.role,
       beatMs: 100,
       met: () => {},

@@ -432,7 +432,7 @@ function sentPacket(effect: ChartEffect, self: number): string {
   }
   data.writeBigInt64BE(BigInt(self));
   data.writeInt32BE(0x10000, 8);
-  return `${packet} ${makeZxid(epoch, 0)} ${data.toString("hex")}`;
+  return `${packet} ${makeZxid(epoch, 0)} ${data.toString("hex")}${Buffer.from("\n#ensemble=none").toString("hex")}`;
 }
 
 function configOf({ self, standalone, voters, observers }: PeerVariant): string[] {

@@ -145,6 +145,7 @@ export class TransferRig extends RecordingRig {
         leader.server?.member.peer.send({ type: "QUORUM_LOST" });
         return null;
       case "SUCCESSOR_LOST":
+      case "SUCCESSOR_UNREACHABLE":
         this.#world.server(1).crash(false);
         return null;
       case "QUORUM_UNREACHABLE":

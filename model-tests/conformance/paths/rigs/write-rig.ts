@@ -1,9 +1,14 @@
 /** The forwarded-write chart in a real ClientService, where the state of a request is an integer. */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ForwardedWriteEvent } from "../../../../spec/serving/forwarded-write.machine.ts";
+import type { SessionId } from "../../../../spec/vocabulary.ts";
 import { writeTable } from "../../../../src/server/requests/connection/request-queue.ts";
-import { setData, sync } from "../../../../src/testing/support/raw-requests.ts";
-import { type StandaloneClient, StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import { getData, setData, sync } from "../../../../src/testing/support/raw-requests.ts";
+import {
+  chartsWithoutTimers,
+  type StandaloneClient,
+  StandaloneServer,
+} from "../../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig } from "../replay.ts";
 
@@ -15,9 +20,11 @@ export const writeAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObjec
 
 export class WriteRig extends RecordingRig {
   readonly timers = null;
-  readonly #server = new StandaloneServer({}, null, undefined, false);
+  readonly #charts = chartsWithoutTimers();
+  readonly #server = new StandaloneServer({}, null, this.#charts, false);
   readonly #variant: WriteVariant;
-  readonly #client: StandaloneClient;
+  readonly #sessionId: SessionId;
+  #client: StandaloneClient;
   #epoch = 1;
   #hasLeader = true;
   #isWrite = false;
@@ -35,7 +42,7 @@ export class WriteRig extends RecordingRig {
     if (variant === "a read-only role") server.service.openReadOnly(server.serverId);
     else server.service.open(server, this.#epoch);
     this.#client = server.accept();
-    this.#client.connect({ readOnly: true });
+    this.#sessionId = this.#client.connect({ readOnly: true })!.sessionId as SessionId;
     for (const name of ["submit", "sync"] as const) {
       const original = server[name].bind(server);
       server[name] = (request) => this.#submitted(() => original(request));
@@ -68,6 +75,20 @@ export class WriteRig extends RecordingRig {
       case "SYNC_QUEUED":
         this.#isWrite = type === "WRITE_QUEUED";
         this.#client.pipeline([this.#isWrite ? setData("/", "x") : sync("/")]);
+        return null;
+      case "MOVE_QUEUED":
+        if (this.#variant !== "a leader") return "only a leader can tell that a session lives";
+        this.#server.revalidates = false;
+        this.#client = this.#server.accept();
+        this.#client.connect({ sessionId: this.#sessionId });
+        this.#charts.timers.fire(`client.${this.#client.socket}:move`);
+        this.#server.endTurn();
+        if (this.#client.greeting() === null) this.outputs.push("wrong the client is not answered");
+        this.#client.pipeline([getData("/")]);
+        this.#submittedInRole = true;
+        return null;
+      case "MOVE_CONFIRMED":
+        service.revalidated(this.#sessionId, true);
         return null;
       case "LEADER_PRESENT":
       case "ANSWERED_HERE":
@@ -113,7 +134,7 @@ export class WriteRig extends RecordingRig {
     if (client.closed && type !== "CONNECTION_ENDED") this.outputs.push("client is disconnected");
     if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole)
       this.outputs.push("wrong the request waits for nobody");
-    const mayCommit = this.#isWrite && this.#submittedInEpoch && !this.#isAnswered;
+    const mayCommit = type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
     // The start of a role ends the wait for orphans.
     if (type !== "EPOCH_CONTINUED" && this.#server.service.answered === mayCommit)
       this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
@@ -125,7 +146,7 @@ export class WriteRig extends RecordingRig {
   }
 
   expectedOf({ type }: EventObject): readonly string[] {
-    return ["COMMITTED", "SYNCED", "ANSWERED_HERE"].includes(type) ? ["client gets a reply"] : [];
+    return ["COMMITTED", "SYNCED", "ANSWERED_HERE", "MOVE_CONFIRMED"].includes(type) ? ["client gets a reply"] : [];
   }
 
   override mayFollow({ type }: EventObject): boolean {

@@ -82,6 +82,10 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> i
     return this.#machine.matches(this.#id, path);
   }
 
+  accepts(type: string): boolean {
+    return !this.done && this.#machine.accepts(this.#id, type);
+  }
+
   hasTag(tag: TagOf<M>): boolean {
     return this.#machine.hasTag(this.#id, tag);
   }

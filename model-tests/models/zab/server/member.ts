@@ -245,6 +245,7 @@ export class Member {
       },
       standalone: false,
       servesObservers: false,
+      identity: null,
       limits: {
         tickTimeMs: 0,
         initLimitMs: 0,

@@ -1,0 +1,91 @@
+/** `npm run faults -- --compare`: the same lasting faults on Zoetrope and on Apache ZooKeeper, side by side. */
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { formatTable } from "../../src/cli/table.ts";
+import { messageOf } from "../../src/common/errors.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import { straceLacks } from "../cluster/disk/strace.ts";
+import { apacheClassPath, apacheVersion } from "../cluster/installed.ts";
+import type { ServerKind } from "../cluster/launch.ts";
+import { type Measurement, measure, needless, USUAL_LIMITS } from "./measure.ts";
+import type { Scenario } from "./scenarios.ts";
+
+export interface ComparisonPlan {
+  readonly scenarios: readonly Scenario[];
+  readonly seed: number;
+  readonly seconds: number;
+  readonly servers: number;
+  readonly serverBuild: string | null;
+  /** Gets the servers' logs and the table. */
+  readonly directory: string;
+}
+
+const seconds = (ms: number): string => (ms / 1000).toFixed(1);
+const COLUMNS: Readonly<Record<string, (found: Measurement) => number | string>> = {
+  elections: (found) => found.elections,
+  disconnections: (found) => found.disconnections,
+  "expired sessions": (found) => found.expiredSessions,
+  "failed requests": (found) => found.failedRequests,
+  "s without a read": (found) => seconds(found.readWaitMs),
+  "s without a write": (found) => seconds(found.writeWaitMs),
+};
+
+/** "found": Zoetrope had needless elections or expiries. "invalid": something could not be compared. */
+export async function compare(
+  plan: ComparisonPlan,
+  say: (line: string) => void,
+): Promise<"fine" | "found" | "invalid"> {
+  if (apacheClassPath === null) {
+    say("Apache ZooKeeper is not installed. Install Java, and run: export ZOOKEEPER_HOME=$(.ci/fetch-apache)");
+    return "invalid";
+  }
+  mkdirSync(plan.directory, { recursive: true });
+  say(`folder: ${relative(process.cwd(), plan.directory)}`);
+  const rows = [[`Zoetrope : Apache ${apacheVersion ?? ""}`, ...Object.keys(COLUMNS)]];
+  const [found, invalid]: [string[], string[]] = [[], []];
+  for (const scenario of plan.scenarios) {
+    const { name, about } = scenario;
+    say(`${name}: ${about}, for ${plan.seconds} s`);
+    // Both run at the same time, so that other work on this machine disturbs them alike.
+    const [ours, theirs] = await Promise.all([attempt(plan, scenario, "zoetrope"), attempt(plan, scenario, "apache")]);
+    const repeat = `npm run faults -- --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} --servers ${plan.servers}`;
+    if (typeof theirs === "string") invalid.push(`INVALID: ${name}: ${theirs}`);
+    else if (typeof ours === "string") found.push(`FOUND: ${name}: ${ours}. To repeat it: ${repeat}`);
+    else {
+      rows.push([name, ...Object.values(COLUMNS).map((of) => `${of(ours)} : ${of(theirs)}`)]);
+      found.push(...needless(scenario, ours, theirs).map((what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`));
+    }
+  }
+  const report = [...formatTable(rows), ...found, ...invalid].join("\n");
+  writeFileSync(join(plan.directory, "comparison.txt"), `${report}\n`);
+  say(`\n${report}`);
+  if (found.length > 0) return "found";
+  return invalid.length > 0 ? "invalid" : "fine";
+}
+
+/** Returns a sentence if there is no measurement. */
+async function attempt(plan: ComparisonPlan, scenario: Scenario, kind: ServerKind): Promise<Measurement | string> {
+  const lack = scenario.needsSlowDisks ? straceLacks() : null;
+  if (lack !== null) return lack;
+  const directory = join(plan.directory, scenario.name, kind);
+  const nothing = (): void => {};
+  const events = { started: nothing, ended: nothing, role: nothing };
+  const cluster = await Cluster.start({
+    ...plan,
+    kind,
+    directory,
+    settings: USUAL_LIMITS,
+    events,
+    facilities: [],
+    prepare: nothing,
+  });
+  try {
+    const measurement = await measure(cluster, scenario, plan.seed, plan.seconds * 1000);
+    return cluster.crashes[0] ?? measurement;
+  } catch (error) {
+    return `${kind}: ${messageOf(error)}`;
+  } finally {
+    await cluster[Symbol.asyncDispose]();
+    for (const { filesDir } of cluster.servers) rmSync(filesDir, { recursive: true, force: true });
+  }
+}

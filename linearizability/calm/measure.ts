@@ -1,0 +1,138 @@
+/** Runs a scenario, and counts how much it disturbs a reader and a writer at each server. */
+import { epochOf, type Zxid } from "../../spec/vocabulary.ts";
+import { connect } from "../../src/client/connect.ts";
+import type { ZooKeeper } from "../../src/client/zookeeper.ts";
+import { Random } from "../../src/testing/random.ts";
+import type { ClientRoutes, Machine, Testbed } from "../cluster/testbed.ts";
+import type { Scenario } from "./scenarios.ts";
+
+/** Those of Apache's zoo_sample.cfg. */
+export const USUAL_LIMITS = { tickTime: "2000", initLimit: "10", syncLimit: "5" };
+const SERVE_LIMIT_MS = 90_000;
+const BETWEEN_REQUESTS_MS = 100;
+const WRITTEN_BYTES_PER_MS = 250;
+const NODES_AT_ONCE = 500;
+
+export interface Measurement {
+  /** Number of new epochs. */
+  readonly elections: number;
+  readonly disconnections: number;
+  readonly expiredSessions: number;
+  readonly failedRequests: number;
+  /** The longest time in which some reader got no answer, until its session expired. */
+  readonly readWaitMs: number;
+  /** The longest time in which no write succeeded. */
+  readonly writeWaitMs: number;
+}
+
+/** The servers must have been started with `USUAL_LIMITS`. @throws if they do not all serve after the faults */
+export async function measure(cluster: Testbed, scenario: Scenario, seed: number, forMs: number): Promise<Measurement> {
+  const { time } = cluster;
+  await cluster.serves(SERVE_LIMIT_MS);
+  const routes = await cluster.network.openClientLinks();
+  const firstEpoch = await write(cluster, routes, scenario.nodes ?? 0);
+  const leader = await cluster.leader();
+  const followers = cluster.voters.filter((server) => server !== leader);
+  const users = () => [leader, ...followers].map((home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000));
+  const [readers, writers] = [users(), users()];
+  const all = [...readers, ...writers];
+  await Promise.all(all.map(({ zk }, at) => zk.create(`/lock${at}`, "", { ephemeral: true })));
+
+  const startMs = time.nowMs();
+  const value = Buffer.alloc(scenario.valueBytes ?? 100);
+  const working = [
+    ...readers.map((user) => user.repeat((zk) => zk.exists("/"), BETWEEN_REQUESTS_MS)),
+    ...writers.map((user) =>
+      user.repeat((zk) => zk.setData("/", value), BETWEEN_REQUESTS_MS + value.length / WRITTEN_BYTES_PER_MS),
+    ),
+  ];
+  const ending = new AbortController();
+  const { signal } = ending;
+  const rest = (ms = forMs) => time.sleep(ms, signal);
+  const stage = { cluster, leader, followers, signal, rest, random: Random.of(seed, scenario.name) };
+  await Promise.all([time.sleep(forMs).then(() => ending.abort()), scenario.run(stage)]);
+  for (const server of cluster.servers) if (!server.running) server.start();
+  await cluster.serves(SERVE_LIMIT_MS);
+  const lastEpoch = await write(cluster, routes, 0);
+  for (const user of all) user.isLeaving = true;
+  await Promise.all(working);
+  await Promise.all(all.map(({ zk }) => zk.close()));
+
+  const sum = (count: (user: User) => number) => all.reduce((total, user) => total + count(user), 0);
+  return {
+    elections: lastEpoch - firstEpoch,
+    disconnections: sum((user) => user.disconnections),
+    expiredSessions: sum((user) => Number(user.hasExpired)),
+    failedRequests: sum((user) => user.failures),
+    readWaitMs: Math.max(...readers.map((user) => longestGap([startMs, ...user.answeredMs]))),
+    writeWaitMs: longestGap([startMs, ...writers.flatMap((user) => user.answeredMs)]),
+  };
+}
+
+/** Creates so many nodes, and changes one. Returns the epoch of that change. */
+async function write(cluster: Testbed, { addresses }: ClientRoutes, nodes: number): Promise<number> {
+  const zk = connect(addresses, { sessionTimeoutMs: 40_000, world: cluster.clientWorld(addresses) });
+  const data = Buffer.alloc(1000);
+  for (let done = 0; done < nodes; done += NODES_AT_ONCE)
+    await Promise.all(Array.from({ length: NODES_AT_ONCE }, (_, at) => zk.create(`/n${done + at}`, data)));
+  const { mzxid } = await zk.with({ retry: true }).setData("/", "");
+  await zk.close();
+  return epochOf(Number(mzxid) as Zxid);
+}
+
+function longestGap(timesMs: number[]): number {
+  timesMs.sort((a, b) => a - b);
+  return Math.round(timesMs.reduce((longest, ms, at) => Math.max(longest, ms - (timesMs[at - 1] ?? ms)), 0));
+}
+
+/** One session, which begins at `home` and may move to any server. */
+class User {
+  readonly zk: ZooKeeper;
+  /** When a request has succeeded, or the client has learned that none will. */
+  readonly answeredMs: number[] = [];
+  disconnections = 0;
+  failures = 0;
+  hasExpired = false;
+  /** Set to end `repeat` after the next answer. */
+  isLeaving = false;
+  readonly #cluster: Testbed;
+
+  constructor(cluster: Testbed, { links }: ClientRoutes, home: Machine, sessionTimeoutMs: number) {
+    const first = links.findIndex(({ to }) => to === home.id);
+    const addresses = [...links.slice(first), ...links.slice(0, first)].map(({ address }) => address).join(",");
+    let wasConnected = false;
+    const stateChanged = (state: string): void => {
+      if (wasConnected && state === "disconnected") this.disconnections++;
+      wasConnected = state === "connected";
+      this.hasExpired ||= state === "expired";
+    };
+    const oneSession = { renewSession: false, localExpiry: false, shuffle: false };
+    const world = cluster.clientWorld(addresses);
+    this.zk = connect(addresses, { ...oneSession, sessionTimeoutMs, world, observer: { stateChanged } });
+    this.#cluster = cluster;
+  }
+
+  async repeat(request: (zk: ZooKeeper) => Promise<unknown>, pauseMs: number): Promise<void> {
+    const { time } = this.#cluster;
+    for (let isDone = false; !isDone; await time.sleep(pauseMs)) {
+      const hasSucceeded = await request(this.zk).then(
+        () => true,
+        () => false,
+      );
+      if (!hasSucceeded) this.failures++;
+      if (hasSucceeded || this.hasExpired) this.answeredMs.push(time.nowMs());
+      isDone = this.hasExpired || (hasSucceeded && this.isLeaving);
+    }
+  }
+}
+
+/** The first false alarm cannot be avoided, and the second happens only after half of syncLimit. */
+const FALSE_ALARMS = 1;
+
+/** In what `ours` is worse than an ensemble that judges by syncLimit alone; one sentence each. */
+export function needless({ silencesLeader }: Scenario, ours: Measurement, theirs: Measurement): string[] {
+  const allowed = { elections: silencesLeader ? FALSE_ALARMS : 0, expiredSessions: 0 };
+  return (["elections", "expiredSessions"] as const)
+    .filter((name) => ours[name] > theirs[name] + allowed[name])
+    .map((name) => `${ours[name]} ${name === "elections" ? name : "expired sessions"} instead of ${theirs[name]}`);
+}

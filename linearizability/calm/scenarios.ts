@@ -1,0 +1,172 @@
+/** Faults that last, and under which an ensemble should stay calm. They run on processes and in the simulator. */
+import { Random } from "../../src/testing/random.ts";
+import type { Disturbance } from "../cluster/network/wire.ts";
+import type { Machine, Testbed } from "../cluster/testbed.ts";
+
+export interface Stage {
+  readonly cluster: Testbed;
+  /** As at the beginning. */
+  readonly leader: Machine;
+  readonly followers: readonly Machine[];
+  readonly random: Random;
+  /** Aborted when the faults must end. */
+  readonly signal: AbortSignal;
+  /** Ends early with the signal. */
+  rest(ms?: number): Promise<void>;
+}
+
+export interface Scenario {
+  readonly name: string;
+  readonly about: string;
+  /** Ends when the stage's signal is aborted, and leaves no fault behind except for stopped servers. */
+  run(stage: Stage): Promise<unknown>;
+  readonly needsSlowDisks?: boolean;
+  /** Whether the leader is silent for half a second or more, which nobody can tell from the beginning of a freeze. */
+  readonly silencesLeader?: boolean;
+  /** For the simulator: how long a read may wait, if that is less than the faults alone would explain. */
+  readonly mostReadWaitMs?: number;
+  /** Default 6000. */
+  readonly sessionMs?: number;
+  /** Size of the values that are written. Default 100. */
+  readonly valueBytes?: number;
+  /** Number of nodes of 1 KB that are created first. */
+  readonly nodes?: number;
+}
+
+type Fault = (stage: Stage, servers: readonly Machine[]) => Promise<unknown>;
+type Range = readonly [least: number, most: number];
+
+/** Repeats something on each server, with that server's own random numbers, so that two runs have the same schedule. */
+const repeated =
+  (once: (stage: Stage, server: Machine) => Promise<void>): Fault =>
+  (stage, servers) =>
+    Promise.all(
+      servers.map(async (server) => {
+        const random = new Random(stage.random.below(2 ** 30));
+        while (!stage.signal.aborted && server.running) await once({ ...stage, random }, server);
+      }),
+    );
+
+const slowDisks = (syncMs: Range, forMs?: number): Fault =>
+  repeated(async ({ cluster, random, rest }, server) => {
+    const lift = await cluster.disks.slow(server, random.int(...syncMs));
+    await rest(forMs);
+    await lift();
+  });
+
+const pauses = (pauseMs: Range, runMs: Range): Fault =>
+  repeated(async ({ random, rest }, server) => {
+    await rest(random.int(...runMs));
+    server.pause();
+    await rest(random.int(...pauseMs));
+    server.resume();
+  });
+
+const links =
+  (draw: (random: Random) => Disturbance): Fault =>
+  async ({ cluster, random, rest }, servers) => {
+    const disturbance = draw(random);
+    const routes = cluster.network.peerLinks.filter(({ from, to }) =>
+      servers.some(({ id }) => id === from || id === to),
+    );
+    const lifts = routes.flatMap(({ forth, back }) => [forth.disturb(disturbance), back.disturb(disturbance)]);
+    await rest();
+    for (const lift of lifts) lift();
+  };
+
+const thinLinks = links((random) => ({ bytesPerSecond: random.int(400_000, 1_000_000) }));
+
+/** The fault on a follower, on the leader, and on all servers. */
+function everywhere({ name, about, ...rest }: Omit<Scenario, "run">, fault: Fault): Scenario[] {
+  const at = (place: string, where: string, pick: (stage: Stage) => readonly Machine[]): Scenario => ({
+    ...rest,
+    name: `${name}/${place}`,
+    about: `${about}, ${where}`,
+    run: (stage) => fault(stage, pick(stage)),
+  });
+  return [
+    { ...at("follower", "at a follower", ({ followers }) => followers.slice(0, 1)), silencesLeader: false },
+    at("leader", "at the leader", ({ leader }) => [leader]),
+    at("all", "at all servers", ({ leader, followers }) => [leader, ...followers]),
+  ];
+}
+
+async function later({ rest }: Stage, act: () => unknown): Promise<void> {
+  await rest(5000);
+  await act();
+}
+
+async function pauseFor({ rest }: Stage, server: Machine, ms?: number): Promise<void> {
+  server.pause();
+  await rest(ms);
+  server.resume();
+}
+
+export const FROZEN_LEADER: Scenario = {
+  name: "frozen-leader",
+  about: "the leader freezes on a healthy network",
+  silencesLeader: true,
+  run: (stage) => pauseFor(stage, stage.leader),
+};
+
+export const SCENARIOS: readonly Scenario[] = [
+  ...everywhere(
+    { name: "slow-disk", about: "syncs take 0.5 to 4 s", mostReadWaitMs: 500, needsSlowDisks: true },
+    slowDisks([500, 4000], 8000),
+  ),
+  ...everywhere(
+    { name: "delay", about: "packets take 50 to 300 ms" },
+    links((random) => ({ delayMs: random.int(50, 200), jitterMs: 100 })),
+  ),
+  ...everywhere(
+    { name: "long-delay", about: "packets take 0.6 to 1.5 s", sessionMs: 40_000, silencesLeader: true },
+    links((random) => ({ delayMs: random.int(600, 1500) })),
+  ),
+  ...everywhere({ name: "thin-link", about: "values of 500 KB at 0.4 to 1 MB/s", valueBytes: 500_000 }, thinLinks),
+  ...everywhere({ name: "throttled", about: "a tenth of the CPU time, in slices" }, pauses([100, 350], [15, 35])),
+  ...everywhere(
+    { name: "pauses", about: "a pause of 1 to 4 s every few seconds", silencesLeader: true },
+    pauses([1000, 4000], [2000, 6000]),
+  ),
+  {
+    name: "large-tree",
+    about: "a follower of a tree of 20 MB restarts, at 0.4 to 1 MB/s",
+    nodes: 20_000,
+    run: (stage) =>
+      Promise.all([
+        thinLinks(stage, stage.cluster.servers),
+        stage.followers[0]!.kill().then(() => later(stage, () => stage.followers[0]!.start())),
+      ]),
+  },
+  {
+    name: "last-follower",
+    about: "just a quorum runs, and a follower pauses for 8.5 s",
+    sessionMs: 4000,
+    run: async (stage) => {
+      for (const server of stage.followers.slice(stage.cluster.quorum - 1)) await server.kill();
+      await later(stage, () => pauseFor(stage, stage.followers[0]!, 8500));
+    },
+  },
+  {
+    name: "slow-move",
+    about: "syncs take 1.5 s, and a follower is killed",
+    mostReadWaitMs: 3500,
+    needsSlowDisks: true,
+    run: (stage) =>
+      Promise.all([
+        slowDisks([1500, 1500])(stage, stage.cluster.servers),
+        later(stage, () => stage.followers[0]!.kill()),
+      ]),
+  },
+  {
+    name: "slow-election",
+    about: "syncs take 1.5 s, and the leader pauses for 3 s",
+    needsSlowDisks: true,
+    run: (stage) =>
+      Promise.all([
+        slowDisks([1500, 1500])(stage, stage.cluster.servers),
+        later(stage, () => pauseFor(stage, stage.leader, 3000)),
+      ]),
+  },
+  FROZEN_LEADER,
+];

@@ -1,0 +1,177 @@
+/** The suspicion chart in a real `Suspicion` of server 2 of three. Events are caused by heartbeats, the disk and beats. */
+import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { SuspicionEvent } from "../../../../spec/suspicion/suspicion.machine.ts";
+import type { Report } from "../../../../src/common/io/environment.ts";
+import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import { Suspicion, type SuspicionOptions } from "../../../../src/server/replication/suspicion/suspicion.ts";
+import { listedIn } from "../pair-graph.ts";
+import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+
+export const SUSPICION_INPUT = { self: 2, beatMs: 100, syncLimitMs: 1000, initLimitMs: 3000 };
+const LONGEST_DELAY_BEATS = 60;
+
+const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
+  LEADER_SUSPECTED: ["none", "with us", "without us"].map((quorum) => ({
+    ...{ leader: 3, failing: "no quorum", isEstablished: true, quorum, heard: [1, 3] },
+  })),
+  CANDIDATE_FOUND: [2, 3].map((leader) => ({ vote: { leader, zxid: 5, peerEpoch: 1, electionEpoch: 0 } })),
+  LEADER_CLAIMED: [{ leader: 3 }],
+  EPOCH_OVERTAKEN: [{ server: 1, epoch: 7 }],
+  OTHER_HISTORY: [{ server: 1, epoch: 7 }],
+  HISTORY_ELSEWHERE: [{ ahead: [1] }],
+  WRITE_ENDED: [{ tookMs: 100 }],
+};
+
+export const suspicionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
+  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+
+const HISTORY = { currentEpoch: 1, acceptedEpoch: 1, zxid: 5, since: -1, agreed: -1, dissent: null };
+const LOOKS = {
+  ...HISTORY,
+  leader: null,
+  isLooking: true,
+  isEstablished: false,
+  disk: "works",
+  hearsUs: true,
+  isQuorumConnected: true,
+  sender: { ensemble: null },
+};
+const serves = (leader: number) => ({ leader, isLooking: false, isEstablished: true });
+
+/** This server's leader, and what the heartbeats of the others say. */
+interface Situation {
+  readonly leader: number | null;
+  readonly peers: Readonly<Record<number, object>>;
+  readonly isRefused?: boolean;
+}
+const ALONE: Situation = { leader: null, peers: {} };
+
+function situationOf(event: SuspicionEvent): Situation {
+  switch (event.type) {
+    case "LEADER_WORKS":
+      return { leader: 3, peers: { 3: serves(3) } };
+    case "LEADER_SUSPECTED": {
+      const other = { none: serves(3), "with us": {}, "without us": { hasPreVotes: true } }[event.quorum];
+      return { leader: 3, peers: { 1: other, 3: { ...serves(3), isQuorumConnected: false } } };
+    }
+    case "LEADER_ENDED":
+      return { leader: 3, peers: { 3: {} }, isRefused: true };
+    case "EPOCH_OVERTAKEN":
+      return { leader: 2, peers: { 1: { acceptedEpoch: 7 } } };
+    case "OTHER_HISTORY":
+      return { leader: 2, peers: { 1: { acceptedEpoch: 7, currentEpoch: 7 } } };
+    case "CANDIDATE_FOUND":
+      return { leader: null, peers: event.vote.leader === 2 ? { 1: {} } : { 3: { leader: 3, isLooking: false } } };
+    case "LEADER_CLAIMED":
+      return { leader: null, peers: { 3: serves(3) } };
+    case "HISTORY_ELSEWHERE":
+      return { leader: null, peers: { 1: { zxid: 6, isQuorumConnected: false } } };
+    default:
+      return ALONE;
+  }
+}
+
+const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
+  "suspicion.report": ["log warn"],
+  "role.end": ["peer LEADER_LOST"],
+  "role.abandon": ["peer LEADER_LOST"],
+  "epoch.skip": ["log warn", "peer EPOCH_OVERTAKEN"],
+  "threat.report": ["log OTHER_HISTORY"],
+  "election.appoint": ["log info", "election APPOINTED"],
+  "constraint.report": ["log HISTORY_ELSEWHERE"],
+  "stall.report": ["log DISK_STALLED"],
+  "recovery.report": ["log DISK_ANSWERED"],
+};
+
+export class SuspicionRig extends RecordingRig {
+  readonly timers = null;
+  readonly #suspicion: Suspicion;
+  readonly #storage = { diskIsFull: false, awaitedWrite: null as number | null, progress: 0, backlogBytes: 0 };
+  readonly #detectors = new Map<number, object>();
+  readonly #context = { ...HISTORY, lastZxid: 5, leader: null as number | null, connectAttempts: 0 };
+
+  constructor() {
+    super();
+    const context = this.#context;
+    const sender = (name: string) => (event: EventObject) => {
+      this.outputs.push(`${name} ${event.type}`);
+      this.#enter(ALONE);
+    };
+    const tags = () =>
+      context.leader === null ? [] : ["hasRole", context.connectAttempts > 0 ? "unconnected" : "established"];
+    this.#suspicion = new Suspicion({
+      config: { serverId: 2, suspectAfterMs: 500, tickTimeMs: 500, syncLimitTicks: 2, initLimitTicks: 6 },
+      storage: this.#storage,
+      replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },
+      counters: new ServerCounters(0),
+      identity: { id: null },
+      membership: { quorum: { voters: [1, 2, 3] }, has: () => true },
+      roles: { leader: null, learner: null },
+      learnsFrom: () => context.leader,
+      port: {
+        hasHeartbeats: true,
+        detectors: this.#detectors,
+        channels: { peers: [], reaches: () => false },
+        beat() {},
+        tell: (_: number, { leader }: Situation) => this.#told(leader),
+      },
+      peer: {
+        context,
+        hasTag: (tag: string) => tags().includes(tag),
+        matches: () => context.leader === 3,
+        send: sender("peer"),
+      },
+      election: { chart: { matches: () => context.leader === null, send: sender("election") } },
+      report: ({ level, data }: Report) => this.outputs.push(`log ${data?.["code"] ?? level}`),
+      unexpected: (_: string, state: string, event: string) => this.outputs.push(`unexpected ${event} in ${state}`),
+      stepped: (_: string, from: string, event: EventObject, to: string) =>
+        from !== "" && this.steps.push({ event, to }),
+    } as unknown as SuspicionOptions);
+    this.#suspicion.chart.start();
+  }
+
+  cause(event: EventObject, chart: Reference): string | null {
+    const storage = this.#storage;
+    const { type } = event;
+    const isTimer = type.startsWith("xstate.after.");
+    if (type === "WRITE_WAITS") storage.awaitedWrite = storage.progress;
+    else if (type === "DISK_FULL") storage.diskIsFull = true;
+    else if (type === "WRITE_ENDED") {
+      if (storage.awaitedWrite === null && chart.context["writeMs"] === 0) return "a fast disk is no news";
+      Object.assign(storage, { diskIsFull: false, awaitedWrite: null, progress: storage.progress + 1 });
+    } else if (!isTimer) {
+      const text = JSON.stringify(event);
+      if (text === JSON.stringify(chart.context["verdict"])) return "the chart has this verdict";
+      const needsOwnVote = /"with us"|"leader":2|"ahead"|"server"/.test(text);
+      if (needsOwnVote && storage.awaitedWrite !== null) return "its disk may take this server's vote or leadership";
+      this.#enter(situationOf(event as SuspicionEvent));
+    }
+    const hasHappened = () => this.steps.some((step) => step.event.type === type);
+    for (let beats = 0; beats < LONGEST_DELAY_BEATS && !hasHappened(); beats++) this.#suspicion.beat();
+    return isTimer && !hasHappened() ? "the timer has fired before, or another event has cleared it" : null;
+  }
+
+  #enter({ leader, peers, isRefused = false }: Situation): void {
+    Object.assign(this.#context, { leader, connectAttempts: Number(isRefused) });
+    this.#detectors.clear();
+    for (const [id, says] of Object.entries(peers)) this.#detectors.set(Number(id), { latest: { ...LOOKS, ...says } });
+  }
+
+  #told(leader: number | null): void {
+    const due = this.#suspicion.chart.hasTag("preVotes") ? null : this.#context.leader;
+    if (leader !== due) this.outputs.push(`wrong a heartbeat names ${leader} as the leader`);
+  }
+
+  expected({ type }: ChartEffect): readonly string[] {
+    return OUTPUTS[type]!;
+  }
+
+  /** Each beat concerns both regions. */
+  override mayFollow(): boolean {
+    return true;
+  }
+
+  override payloadIsOpen(type: string): boolean {
+    return type === "WRITE_ENDED";
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * The agreement on an ensemble's id (spec/ensemble/identity.ts). Each step is an epoch: any server leads, any quorum
+ * accepts the epoch, any servers store the proposal, and any of those learn the outcome. Any server can be Apache's in any
+ * epoch; it then keeps its file and ignores it.
+ */
+import { accept, decide, decidedId, type Identity, proposalOf } from "../../spec/ensemble/identity.ts";
+import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
+import type { Check, Mutant } from "../checker/check.ts";
+import { type PlainStep, plainModel } from "../checker/plain-model.ts";
+
+const RULES = { proposalOf, accept, decide };
+type Rules = typeof RULES;
+
+interface State {
+  readonly epoch: number;
+  /** By server, from 0. */
+  readonly stored: readonly (Identity | null)[];
+}
+
+const subsets = <T>(items: readonly T[]): T[][] =>
+  Array.from({ length: 2 ** items.length }, (_, bits) => items.filter((_, at) => (bits >> at) & 1));
+
+function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainStep<State>> {
+  const quorum = { voters: stored.map((_, id) => id as ServerId) };
+  const epoch = (last + 1) as Epoch;
+  // Fewer than a quorum promise if the others are Apache's.
+  for (const promised of subsets(quorum.voters).slice(1)) {
+    const proposal = rules.proposalOf(
+      quorum,
+      new Map(promised.map((id) => [id, stored[id]!])),
+      epoch,
+      () => `id${epoch}`,
+    );
+    if (proposal === null) continue;
+    for (const storing of subsets(quorum.voters)) {
+      const outcome = rules.decide(quorum, proposal, (id) => storing.includes(id));
+      for (const learning of subsets(storing)) {
+        const told = (id: ServerId) => (learning.includes(id) ? outcome : storing.includes(id) ? proposal : null);
+        const next = { epoch, stored: quorum.voters.map((id) => rules.accept(stored[id]!, told(id))) };
+        yield { action: "Epoch", detail: `[${promised}] promise, [${storing}] store, [${learning}] learn`, next };
+      }
+    }
+  }
+}
+
+const decisions = ({ stored }: State) => new Set(stored.flatMap((identity) => decidedId(identity) ?? []));
+
+const identityModel = (servers: number, mostEpochs: number, rules: Rules) =>
+  plainModel<State>({
+    name: "identity",
+    initial: [{ epoch: 0, stored: Array(servers).fill(null) }],
+    actions: ["Epoch"],
+    steps: (state) => (state.epoch < mostEpochs ? epochs(rules, state) : []),
+    properties: {
+      always: [{ name: "OneIdentity", holds: (state) => decisions(state).size <= 1 }],
+      sometimes: [{ name: "a later id is decided", holds: (state) => decisions(state).has("id2") }],
+    },
+  });
+
+export const IDENTITY_CHECKS: readonly Check[] = [3, 4].map((servers) => ({
+  name: `identity/${servers} servers`,
+  bounds: `${servers} servers, ${8 - servers} epochs`,
+  length: "quick",
+  load: async () => identityModel(servers, 8 - servers, RULES),
+}));
+
+const mutant = (name: string, story: string, depth: number, rules: Partial<Rules>): Mutant => ({
+  ...{ name, story, depth, bounds: "3 servers, 4 epochs", killer: "OneIdentity" },
+  load: async () => identityModel(3, 4, { ...RULES, ...rules }),
+});
+
+export const IDENTITY_MUTANTS: readonly Mutant[] = [
+  mutant("an id is proposed without a quorum of promises", "The others are Apache's, and cannot tell of the id.", 3, {
+    proposalOf: (_, promises, ...rest) => proposalOf({ voters: [...promises.keys()] }, promises, ...rest),
+  }),
+  mutant("an id is decided without a quorum", "The next leader does not hear of it.", 3, {
+    decide: (quorum, proposal) => decide(quorum, proposal, () => true),
+  }),
+  mutant("any earlier proposal of an id is taken up", "A later one may have been decided.", 4, {
+    proposalOf: (quorum, promises, _, newId) => proposalOf(quorum, promises, 0 as Epoch, newId),
+  }),
+];
