@@ -26,9 +26,12 @@ const COLUMNS: Readonly<Record<string, (found: Measurement) => number | string>>
   disconnections: (found) => found.disconnections,
   "expired sessions": (found) => found.expiredSessions,
   "failed requests": (found) => found.failedRequests,
-  "s without a read": (found) => seconds(found.readWaitMs),
-  "s without a write": (found) => seconds(found.writeWaitMs),
+  "read wait": (found) => seconds(found.readWaitMs),
+  "write wait": (found) => seconds(found.writeWaitMs),
 };
+
+const LEGEND =
+  "Read wait: the most seconds in which some reader got no answer. Write wait: in which no writer got one.";
 
 /** "found": Zoetrope had needless elections or expiries. "invalid": something could not be compared. */
 export async function compare(
@@ -56,7 +59,7 @@ export async function compare(
       found.push(...needless(scenario, ours, theirs).map((what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`));
     }
   }
-  const report = [...formatTable(rows), ...found, ...invalid].join("\n");
+  const report = [...formatTable(rows), "", LEGEND, ...found, ...invalid].join("\n");
   writeFileSync(join(plan.directory, "comparison.txt"), `${report}\n`);
   say(`\n${report}`);
   if (found.length > 0) return "found";

@@ -41,7 +41,7 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--compare [a,b]",
-      "runs lasting faults on Zoetrope and on Apache ZooKeeper, each for --seconds, and shows how much they disturb",
+      "shows how much lasting faults disturb Zoetrope and Apache ZooKeeper (ZOOKEEPER_HOME, or Debian's); takes --seconds and --servers; all scenarios take half an hour",
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")

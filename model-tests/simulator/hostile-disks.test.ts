@@ -50,7 +50,7 @@ test.for([
   const load = (path: string) => import(join(directory, `build/model-tests/${path}.js`));
   const edited = { ...(await load("simulator/hostile-disks")), ...(await load("models/storage-search")) };
   const campaign = async () => {
-    for (let seed = 1; seed <= 30; seed++) await edited[mutant.run](seed);
+    for (let seed = 1; seed <= 100; seed++) await edited[mutant.run](seed);
   };
   await expect(campaign()).rejects.toThrow(
     /has a gap|tree never existed|has lost|has deleted|Not all serve|is damaged at/,

@@ -9,6 +9,7 @@ import {
   writeNotification,
 } from "../../src/common/protocol/quorum/notification.ts";
 import { parseConfig, withMyId } from "../../src/server/config/config.ts";
+import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { EnsembleIdentity } from "../../src/server/replication/membership/ensemble-identity.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving, untilReplaced } from "./leader-change.ts";
@@ -137,6 +138,20 @@ test.for(["missing", "damaged"])("a server whose id is %s gets it back, also as 
   await world.run(1000);
   expect(id).toMatch(/^[0-9a-f]{16}$/);
   expect([world.leader(), ...world.servers.map(idOf)]).toEqual([leader, id, id, id]);
+});
+
+test("an id is chosen without an election as soon as a quorum knows of ids, as at the end of an upgrade", async () => {
+  const likeApache = vi.spyOn(LeaderRole.prototype, "identitiesOf").mockReturnValue(new Map());
+  onTestFinished(() => likeApache.mockRestore());
+  const { world, leader, followers } = await serving(3, { observers: 1, config: "observerMasterPort=2191" });
+  likeApache.mockRestore();
+  for (const follower of followers) follower.isDiskStalled = true;
+  await world.run(4000);
+  expect(world.servers.map(idOf)).toEqual(Array(4).fill(null));
+  for (const follower of followers) follower.isDiskStalled = false;
+  await world.run(4000);
+  expect([epochOf(world.leader()), idOf(leader)?.length]).toEqual([1, 16]);
+  expect(world.servers.map(idOf)).toEqual(Array(4).fill(idOf(leader)));
 });
 
 test("a server that is in no configuration changes nothing, even if it knows the id", async () => {

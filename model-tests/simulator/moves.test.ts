@@ -235,7 +235,7 @@ test("an idle connection stays when its session moves, and reads, but cannot wri
   await second(greeting(sessionIn(await first(greeting(0n)))));
   const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
   expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);
-  expect(await errorOf(first, SET_OLD)).toBe(ErrorCode.CONNECTIONLOSS);
+  expect([await first(SET_OLD), world.server(1).server!.service.connectionCount]).toEqual([[], 0]);
   expect(await errorOf(second, SET_OLD)).toBe(ErrorCode.OK);
 });
 
@@ -253,8 +253,8 @@ test.for(["leader", "follower", "observer"])(
     expect(sessionIn(await moved())).toBe(sessionId);
     const early = await moved(
       request(4, ...op.getData("/")),
-      request(-2, ...op.ping),
       request(5, ...op.setData("/", "new")),
+      request(-2, ...op.ping),
     );
     expect(early.map((reply) => headerOf(reply).xid)).toEqual([-2]);
     for (const server of world.servers) server.isDiskStalled = false;

@@ -32,6 +32,7 @@ import {
 import { formatTable } from "../../src/cli/table.ts";
 import type { Mutant } from "../checker/check.ts";
 import { CALLER_IS_ANSWERED, CLEANS_UP } from "../models/contender-model.ts";
+import { IDENTITY_MUTANTS } from "../models/identity-model.ts";
 import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-model.ts";
 import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
@@ -114,6 +115,7 @@ export const FAMILIES: readonly Family[] = [
     invariants: [...new Set([...names(SERVICE_INVARIANTS), ...SERVERS_MUTANTS.map(({ killer }) => killer)])],
     mutants: SERVERS_MUTANTS,
   },
+  { name: "identity", invariants: ["OneIdentity"], mutants: IDENTITY_MUTANTS },
   { name: "replay", invariants: names([...REPLAY_INVARIANTS, ...COUNTER_INVARIANTS]), mutants: REPLAY_MUTANTS },
   { name: "sync", invariants: names(SYNC_INVARIANTS), mutants: [DEPOSED_SYNC] },
 ];

@@ -2,7 +2,8 @@
  * How the servers of an ensemble agree on its id, by which they know servers of other ensembles (decision 16). etcd has
  * such an id too. Two ids in one ensemble would lock members out, so it is chosen by single-decree Paxos ("Paxos Made
  * Simple", section 2.2) within Zab's packets: the epoch is the ballot, FOLLOWERINFO the promise, NEWLEADER the proposal,
- * and UPTODATE the decision. Apache's servers take no part.
+ * and UPTODATE the decision. Apache's servers take no part. If too many of them were in the election, pings carry the
+ * proposal and the decision later in the epoch.
  */
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, ServerId } from "../vocabulary.ts";

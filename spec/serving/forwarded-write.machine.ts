@@ -14,7 +14,7 @@ export type ForwardedWriteEvent =
   /** The client has been told that its session lives, before the move to this connection is committed. */
   | { readonly type: "MOVE_QUEUED" }
   | { readonly type: "MOVE_CONFIRMED" }
-  /** Follows at once if this server has a leader. */
+  /** Follows at once if this server has a leader, but not before the connection's move is confirmed. */
   | { readonly type: "LEADER_PRESENT" }
   /** The role has ended, or is about to end. */
   | { readonly type: "LEADER_LOST" }

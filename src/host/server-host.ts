@@ -188,6 +188,7 @@ class ServerHost {
         this.#server.trace.sink,
       ),
       clientBacklog: config.clientPortListenBacklog,
+      peerHosts: () => this.#server.view.members().map(({ host }) => host),
       bindRetries: config.electionPortBindRetry,
     });
     this.#disk = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), this.input);

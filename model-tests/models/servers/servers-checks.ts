@@ -142,12 +142,21 @@ export const LATE_WRITE: ServersBounds = {
   stages: [
     {
       withinMs: 1,
-      faults: [freeze(1, SHORT_MS), stallLink("s1", "s3", SHORT_MS), lateConnection("A", "present", SHORT_MS)],
+      faults: [freeze(1, SHORT_MS), stallLink("s1", "s3", SHORT_MS)],
     },
     { withinMs: 2, faults: [giveUp("A")] },
     { withinMs: 12, faults: [crash(3, 10), giveUp("A")] },
   ],
   goals: ["a client moves", "an unanswered write takes effect"],
+};
+
+/** A's write reaches its first server after that has applied the move, and found the connection idle. */
+export const IDLE_CONNECTION: ServersBounds = {
+  name: "idle connection",
+  A: ONE_WRITE,
+  B: READS,
+  stages: [{ withinMs: 6, faults: [lateConnection("A", "present", 2500)] }],
+  goals: ["a client moves"],
 };
 
 /** The suspicion chart with the election: the leader freezes, and a follower is slow at any point of what follows. */
@@ -725,6 +734,7 @@ export const SERVERS_CHECKS: readonly Check[] = [
   FROZEN_LEADER,
   FALSE_ALARM,
   EARLY_ANSWER,
+  IDLE_CONNECTION,
 ].map((bounds) => ({
   name: `servers/${bounds.name}`,
   bounds: serversBoundsText(bounds),

@@ -75,6 +75,8 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
   /** By socket: all answers of the leader with their zxid, which determine the service's state. */
   readonly #told = new Map<number, string[]>();
   #sessionsMade = 0;
+  /** Calls of `revalidate`, which the service counts even after their connections have ended. */
+  #unanswered = 0;
   /** Hash of all applied txns, since different txns may have had the same zxids. */
   #history = "";
 
@@ -131,7 +133,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
       ephemerals: ephemerals.sort(),
       sessions,
     };
-    return JSON.stringify([seen, this.serverId, this.#history, this.#sessionsMade, [...this.#told]]);
+    return JSON.stringify([seen, this.serverId, this.#history, this.#sessionsMade, this.#unanswered, [...this.#told]]);
   }
 
   #take(event: ServerEvent, effects: Effects): void {
@@ -167,7 +169,9 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
     const { lastProcessedZxid } = this.#database;
     if (event.type === "restart")
       for (const socket of this.#told.keys()) this.#noteAt(socket, `restart ${event.epoch} ${lastProcessedZxid}`);
-    // Nothing remains of a connection that has ended.
+    if (event.type === "restart") this.#unanswered = 0;
+    if (event.type === "revalidated") this.#unanswered--;
+    // Nothing else remains of a connection that has ended.
     if (event.type === "closed") this.#told.delete(event.socket);
     // The order of other messages relative to the leader's answer matters.
     if (event.type === "revalidated")
@@ -205,6 +209,7 @@ export class ServerCore implements Core<ServerEvent, ServerOutput>, Upstream {
   }
 
   revalidate(sessionId: SessionId, timeout: number): void {
+    this.#unanswered++;
     this.#outputs.push({ type: "revalidate", session: sessionId.toString(16), timeout });
   }
 

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { membershipOf } from "../../server/config/config.ts";
-import { membershipText } from "../../server/config/ensemble/membership.ts";
+import { membershipText, parseMembership, withOwnWildcard } from "../../server/config/ensemble/membership.ts";
 import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
@@ -50,8 +50,13 @@ export class MembershipFiles {
     this.history = { edited, lastVersion: Number.parseInt(version, 16) || 0 };
   }
 
-  /** @param configuration as in /zookeeper/config, with its version */
-  keep(configuration: string): void {
+  /** @param agreed as in /zookeeper/config, with its version */
+  keep(agreed: string): void {
+    const parsed = parseMembership(agreed);
+    const servers = parsed?.servers.map((server) => withOwnWildcard(server, this.#config)) ?? [];
+    const configuration = parsed?.servers.some((it, at) => it !== servers[at])
+      ? membershipText({ ...parsed, servers })
+      : agreed;
     const lines = configuration.split("\n");
     const version = lines.pop()?.replace("version=", "") ?? "";
     const failed = (where: string) => (error: Error) => {

@@ -7,6 +7,7 @@ import type { Duplex } from "node:stream";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { Effect, Input, ListenPort, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
+import { lookUpServer } from "./name-cache.ts";
 import type { Take } from "./shared-receive-buffer.ts";
 import type { Transports } from "./transport.ts";
 
@@ -24,6 +25,8 @@ export interface SocketsOptions {
    * unlimited.
    */
   readonly bindRetries: number;
+  /** The hosts of the members. */
+  peerHosts?(): readonly string[];
 }
 
 const BIND_RETRY_MS = 1000;
@@ -213,6 +216,9 @@ export class Sockets {
   }
 
   #accept(port: ListenPort, socket: Socket, tls: TlsPeer | null): void {
+    // This server may never have called the one that calls it, and must know its address if the name service fails later.
+    if (port === "election")
+      for (const host of this.#options.peerHosts?.() ?? []) if (isIP(host) === 0) lookUpServer(host, {}, () => {});
     this.#accepted(port, socket, socket, tls);
   }
 

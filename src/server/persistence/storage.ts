@@ -262,6 +262,10 @@ export class Storage {
     return this.#epochs.identity;
   }
 
+  get isIdentityDurable(): boolean {
+    return this.#epochs.underWay === 0;
+  }
+
   /** NOTE_WRITTEN reports that it is durable. */
   writeIdentity(identity: Identity): void {
     if (!this.#hasEnded) this.#epochs.writeIdentity(identity, () => this.#fact({ type: "NOTE_WRITTEN" }));

@@ -68,6 +68,8 @@ export class LeaderConnection {
   designatedLeader: ServerId | null = null;
   /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
   recordsMoves = false;
+  /** Whether the leader knows SESSION_CHECK. */
+  checksSessions = false;
   /** The id of the ensemble, as NEWLEADER and then UPTODATE name it. */
   identity: Identity | null = null;
   /** Set if the leader says that it has none of this server's txns after this one. */
@@ -189,6 +191,7 @@ export class LeaderConnection {
         return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });
       case PacketType.UPTODATE:
         this.recordsMoves = packet.data?.indexOf(RECORDS_MOVES) === 0;
+        this.checksSessions = identityIn(String(packet.data)) !== undefined;
         this.identity = identityIn(String(packet.data)) ?? null;
         return this.#options.event({ type: "UPTODATE" });
       default:

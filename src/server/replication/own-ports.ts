@@ -5,13 +5,8 @@
 import type { Reporter } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../config/config.ts";
-import {
-  bracketed,
-  type Endpoint,
-  endpointsOf,
-  type ServerSpec,
-  wildcardAsNull,
-} from "../config/ensemble/server-address.ts";
+import { withOwnWildcard } from "../config/ensemble/membership.ts";
+import { bracketed, type Endpoint, endpointsOf, type ServerSpec } from "../config/ensemble/server-address.ts";
 import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
 import type { LearnerPort } from "./role-world.ts";
 
@@ -105,9 +100,7 @@ export class OwnPorts {
     if (own === undefined) return [];
     const numberOf = ({ electionPort, quorumPort }: Endpoint): number =>
       ({ election: electionPort, quorum: quorumPort, observerMaster: config.observerMasterPort ?? 0 })[port];
-    // The address by which the others know this server may belong to a proxy, so a wildcard in its own file stays.
-    const listed = config.servers.find(({ id }) => id === config.serverId)?.host ?? own.host;
-    const endpoints = endpointsOf(wildcardAsNull(listed) === null ? { ...own, host: listed } : own);
+    const endpoints = endpointsOf(withOwnWildcard(own, config));
     if (!config.quorumListenOnAllIps)
       return endpoints.map((endpoint) => ({ type: "listen", port, host: endpoint.host, number: numberOf(endpoint) }));
     return [...new Set(endpoints.map(numberOf))].map((number) => ({ type: "listen", port, host: null, number }));

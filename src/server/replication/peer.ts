@@ -401,7 +401,7 @@ function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
     "learner.proposal": (packet) => learnerOf(roles).serving.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
     "learner.commit": (packet) => learnerOf(roles).serving.commit(packet.zxid),
     "learner.inform": (packet) => learnerOf(roles).serving.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
-    "learner.ping": (packet) => learnerOf(roles).pinged(packet.zxid),
+    "learner.ping": (packet) => learnerOf(roles).pinged(packet),
     "learner.sync": () => learnerOf(roles).synced(),
     "learner.revalidate": (packet) => learnerOf(roles).revalidated(packet),
   };

@@ -84,12 +84,16 @@ export const FIXED_MEMBERSHIP: RoleMembership = {
 /** The id of the ensemble: see spec/ensemble/identity.ts. */
 export interface RoleIdentity {
   readonly stored: Identity | null;
+  /** Whether the write of `stored` has ended. */
+  readonly isDurable: boolean;
   /** What the learners of this epoch are told: the decision, or this epoch's proposal. */
   of(epoch: Epoch): Identity | null;
   /** This server leads, and these `followers` have accepted its epoch. */
   propose(epoch: Epoch, followers: Promises): void;
   /** This server leads, and these `followers` have acknowledged NEWLEADER. */
   established(epoch: Epoch, followers: Promises): void;
+  /** This server leads these `followers`. If its election has decided no id, that is tried again. */
+  catchUp(epoch: Epoch, followers: Promises): void;
   /** Stores what the leader has sent. */
   told(identity: Identity | null): void;
   /** Whether that server belongs to another ensemble, which is reported. `ours`: by default the decided id. */

@@ -102,7 +102,7 @@ export class Requests implements Executor {
 
   /** A write waits for earlier syncs. Its commit could overtake them, and a read between the two would then see it. */
   isBlocked(connection: ClientConnection): boolean {
-    return connection.queue.syncs > 0 || connection.queue.awaitsMove;
+    return connection.queue.syncs > 0;
   }
 
   execute(connection: ClientConnection, request: PendingRequest): void {
@@ -153,6 +153,8 @@ export class Requests implements Executor {
     this.#step(connection, required(connection.queue.head, "A move precedes all requests."), events.MOVE_CONFIRMED);
     this.#shift(connection);
     this.advance(connection);
+    for (const request of connection.queue.requests())
+      if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
   }
 
   /** A write of the session was applied: replies if it came from this connection, then executes waiting reads. */
@@ -253,14 +255,15 @@ export class Requests implements Executor {
   }
 
   #write(connection: ClientConnection, request: PendingRequest): void {
-    if (connection.handshake.mayBeAbandoned || connection.handshake.isSuperseded) {
+    if (connection.handshake.isSuperseded) return this.#connections.end(connection);
+    if (connection.handshake.mayBeAbandoned) {
       // A client that is still there learns the present zxid from the answer, so its next connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
       return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
     }
     if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection))
       return this.scheduler.defer(connection, this.#kept.keep(request));
-    if (this.#keepsWrites) return this.#submit(connection, this.#kept.keep(request));
+    if (this.#keepsWrites || connection.queue.awaitsMove) return this.#submit(connection, this.#kept.keep(request));
     this.#submit(connection, request);
     request.dropRecord();
   }
@@ -335,7 +338,7 @@ export class Requests implements Executor {
     request.authInfo = connection.login.authInfo;
     this.#push(connection, request);
     this.#step(connection, request, request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED);
-    if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
+    if (this.#upstream !== null && !connection.queue.awaitsMove) this.#step(connection, request, events.LEADER_PRESENT);
   }
 
   /** Returns false if the event does not concern the request in its present state. */
@@ -351,7 +354,8 @@ export class Requests implements Executor {
   #stepAll(event: number): void {
     // A step may remove requests from the queue, so the loop needs a copy.
     for (const connection of this.#connections.all.values())
-      for (const request of connection.queue.requests()) this.#step(connection, request, event);
+      if (!connection.queue.awaitsMove)
+        for (const request of connection.queue.requests()) this.#step(connection, request, event);
   }
 
   #perform(connection: ClientConnection, request: PendingRequest, effect: ForwardedWriteEffect): void {

@@ -6,6 +6,8 @@ import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
+import { IDENTITY_FILE } from "../../../server/persistence/identity-file.ts";
+import { remove } from "../../../server/persistence/job.ts";
 import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
 import { asidePrefix, placed, setAside } from "../../../server/persistence/set-aside.ts";
 import type { Database } from "../../../server/tree/database.ts";
@@ -24,7 +26,7 @@ export const salvageCommandLine = commandLine(
   One run must see all directories: copy them to one machine, and back afterwards. For a server that has lost its volume,
   give an empty directory.
 
-  As after a restore, all sessions end and a new epoch begins. No file is deleted.`,
+  As after a restore, all sessions end and a new epoch begins. No data is deleted.`,
 )
   .argument("<directories...>")
   .option("--from <directory>", "use this one's copy, even if another has a later txn")
@@ -131,4 +133,6 @@ async function replaceHistory(dirs: DiskDirs, database: Database, first: Zxid, p
   like.mode &= 0o666;
   await beginHistoryIn(dirs, directory, database, first, like);
   await finished(setAside(directory.disk, files, prefix));
+  // Servers that had lost their volumes may have chosen another id. Now all choose a new one.
+  await finished(remove(directory.disk, "snap", IDENTITY_FILE));
 }

@@ -4,7 +4,7 @@ import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 
-/** A comment line, for the end of FOLLOWERINFO, OBSERVERINFO, NEWLEADER and UPTODATE. */
+/** A comment line, for the end of FOLLOWERINFO, OBSERVERINFO, NEWLEADER, UPTODATE and PING. */
 export function identityLine(identity: Identity | null): string {
   if (identity === null) return "\n#ensemble=none";
   return `\n#ensemble=${identity.id} ${identity.proposedIn ?? "decided"}`;

@@ -63,10 +63,10 @@ export const RENEWAL = 0n as SessionId;
 export const ANY_ORDER = -1;
 
 /**
- * A REVALIDATE with this zxid only asks whether its session lives, and moves nothing. Such packets are answered in their own
- * order, and are sent only to a leader that records moves.
+ * A REVALIDATE with this zxid instead of -1 only asks whether its session lives, and moves nothing. Such packets are answered in their own
+ * order, and are sent only to a leader whose UPTODATE has named the ensemble's id, or that there is none.
  */
-export const SESSION_CHECK = -2;
+export const SESSION_CHECK = 1;
 
 /** The ustring that a leader appends to the SNAP stream. */
 export const SNAP_SIGNATURE = "BenWasHere";

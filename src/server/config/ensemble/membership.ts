@@ -72,6 +72,18 @@ export function withUsableHosts(next: Membership, known: Membership): Membership
   return { ...next, servers };
 }
 
+/**
+ * The line as this server uses it for itself. The address by which the others know it may belong to a proxy, so a wildcard
+ * in its own files stays.
+ */
+export function withOwnWildcard(
+  server: ServerSpec,
+  own: Pick<Membership, "servers"> & { readonly serverId: ServerId },
+): ServerSpec {
+  const listed = server.id === own.serverId ? own.servers.find(({ id }) => id === server.id) : undefined;
+  return listed !== undefined && wildcardAsNull(listed.host) === null ? { ...server, host: listed.host } : server;
+}
+
 /** The quorum rule of a configuration. */
 export function quorumOf({ servers, groups, weights }: Omit<Membership, "version">): QuorumConfig {
   const voters = servers.filter((server) => server.kind === "participant").map((server) => server.id);

@@ -116,6 +116,8 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
       return unackedMs !== null && now - unackedMs > this.world.limits.syncLimitMs;
     });
     if (this.primary === null) return;
+    const voters = this.followers().filter((id) => isVoter(this.world.quorum, id));
+    this.world.identity?.catchUp(this.chart.context.newEpoch, this.identitiesOf(voters));
     if (fullTick && !this.hasQuorum) this.#peer({ type: "QUORUM_LOST" });
     else this.primary.tick();
   }

@@ -70,6 +70,15 @@ export class LeadershipProof {
     this.progress(committed);
   }
 
+  /** Sends nothing. The result tells whether a quorum has answered the pings that were sent up to this call. */
+  watchPings(): () => boolean {
+    const sent = new Map([...this.#links()].map((link) => [link, link.pingsSent]));
+    return () => {
+      const answered = [...this.#links()].filter((link) => link.pingsAnswered >= (sent.get(link) ?? 1));
+      return isQuorum(this.#rule.quorum, (id) => id === this.#self || answered.some(({ sid }) => sid === id));
+    };
+  }
+
   /** The link was pinged for another reason. A learner that joined during the round counts from now on. */
   pinged(link: PingedLink): void {
     if (this.#roundsStarted > this.#roundsProven && !this.#wanted.has(link)) this.#wanted.set(link, link.pingsSent);

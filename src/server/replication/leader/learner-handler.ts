@@ -142,7 +142,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   ping(lastProposed: Zxid): void {
     this.pingsSent++;
-    this.link.send(PacketType.PING, lastProposed);
+    const ours = this.identity === undefined || decidedId(this.identity) !== null ? null : this.#leadersIdentity;
+    this.link.send(PacketType.PING, lastProposed, ours && Buffer.from(identityLine(ours)));
   }
 
   /** `chunk` is valid only during this call. */
@@ -195,7 +196,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         return;
       case PacketType.PING:
         if (packet.zxid !== NO_ZXID) this.pingsAnswered++;
-        if (hot.PING !== undefined) hot.PING(packet);
+        if (hot.PING !== undefined) hot.PING(this.#takeIdentity(packet));
         else this.chart.send({ type: "PING" });
         return;
       case PacketType.REVALIDATE:
@@ -272,6 +273,13 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   get #leadersIdentity(): Identity | null {
     return this.#world.identity?.of(this.chart.context.epoch as Epoch) ?? null;
+  }
+
+  /** Zoetrope's learners report their sessions apart from their answers to pings, whose data is the id that they have stored. */
+  #takeIdentity(ping: QuorumPacket): QuorumPacket {
+    if (this.identity === undefined || ping.zxid === NO_ZXID || !ping.data?.length) return ping;
+    this.identity = identityIn(String(ping.data)) ?? this.identity;
+    return { ...ping, data: null };
   }
 
   #withIdentity(data: Buffer): Buffer {

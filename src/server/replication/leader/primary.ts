@@ -78,8 +78,8 @@ export class Primary implements Upstream {
   #held: (() => void)[] | null = null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
-  /** When sessions were last checked for expiry, and whether a quorum has answered a ping since. */
-  #lastCheck: { readonly atMs: number; readonly isConfirmed: boolean };
+  /** When sessions were last checked for expiry, and whether a quorum has answered the pings of that tick. */
+  #lastCheck: { readonly atMs: number; isAnswered(): boolean };
 
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
     this.#options = options;
@@ -89,7 +89,7 @@ export class Primary implements Upstream {
     this.serverId = options.self;
     const { replica, environment } = options;
     this.establishedAtMs = environment.monotonicMs();
-    this.#lastCheck = { atMs: this.establishedAtMs, isConfirmed: true };
+    this.#lastCheck = { atMs: this.establishedAtMs, isAnswered: () => true };
     this.#containers = new ContainerManager(replica.database, options.containers);
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
@@ -242,19 +242,15 @@ export class Primary implements Upstream {
   }
 
   /**
-   * Whether a quorum has answered a ping since sessions were last checked. Without that no lease is renewed, and servers
+   * Whether a quorum has answered the pings of the last check of sessions. Without that no lease is renewed, and servers
    * turn their clients away. So a delay of the check, also by a pause of this process, is added to their sessions.
    */
   #hearsClients(nowMs: number): boolean {
     const last = this.#lastCheck;
-    if (!last.isConfirmed) return false;
+    if (!last.isAnswered()) return false;
     const intervalMs = this.#options.tickTimeMs / 2;
     this.tracker.postpone(Math.round((nowMs - last.atMs) / intervalMs - 1) * intervalMs);
-    const check = { atMs: nowMs, isConfirmed: false };
-    this.#lastCheck = check;
-    this.proof.confirm(this.broadcast.lastCommitted, () => {
-      check.isConfirmed = true;
-    });
+    this.#lastCheck = { atMs: nowMs, isAnswered: this.proof.watchPings() };
     return true;
   }
 

@@ -15,6 +15,7 @@ import { assert, required } from "../../../common/assert.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   ANY_ORDER,
   PacketType,
@@ -197,7 +198,7 @@ export class LearnerRole implements Upstream {
   touch(): void {}
 
   checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
-    if (!this.connection.recordsMoves) return;
+    if (!this.connection.checksSessions) return;
     this.#sessionChecks.push(answer);
     const writer = this.#writer;
     writer.int64(sessionId);
@@ -240,8 +241,13 @@ export class LearnerRole implements Upstream {
     return this.world.state.keep(zxid, data ?? NOTHING);
   }
 
-  pinged(zxid: Zxid): void {
-    this.connection.link.send(PacketType.PING, zxid, NOTHING);
+  /** A ping may name the ensemble's id. The answer names the one on this server's disk. */
+  pinged({ zxid, data }: QuorumPacket): void {
+    const { identity } = this.world;
+    const told = data === null ? undefined : identityIn(String(data));
+    if (told !== undefined) identity?.told(told);
+    const answer = told !== undefined && identity?.isDurable ? Buffer.from(identityLine(identity.stored)) : NOTHING;
+    this.connection.link.send(PacketType.PING, zxid, answer);
   }
 
   synced(): void {

@@ -18,7 +18,7 @@ import type { RoleIdentity } from "../role-world.ts";
 
 export interface EnsembleIdentityOptions {
   readonly config: Pick<ServerConfig, "serverId" | "dataDir">;
-  readonly storage: Pick<Storage, "identity" | "writeIdentity">;
+  readonly storage: Pick<Storage, "identity" | "isIdentityDurable" | "writeIdentity">;
   readonly membership: { readonly quorum: QuorumConfig };
   readonly environment: Pick<Environment, "random" | "monotonicMs">;
   readonly report: Reporter;
@@ -37,6 +37,10 @@ export class EnsembleIdentity implements RoleIdentity {
 
   get stored(): Identity | null {
     return this.#options.storage.identity;
+  }
+
+  get isDurable(): boolean {
+    return this.#options.storage.isIdentityDurable;
   }
 
   /** null until it is decided. */
@@ -72,6 +76,14 @@ export class EnsembleIdentity implements RoleIdentity {
       this.told(decide(membership.quorum, proposal, (id) => id === config.serverId || followers.has(id)));
   }
 
+  catchUp(epoch: Epoch, followers: Promises): void {
+    if (this.id !== null || !this.isDurable) return;
+    const proposal = this.of(epoch);
+    if (proposal === null) return this.propose(epoch, followers);
+    const storing = [...followers].filter(([, it]) => it?.id === proposal.id && (it.proposedIn ?? epoch) === epoch);
+    this.established(epoch, new Map(storing));
+  }
+
   told(identity: Identity | null): void {
     const { stored } = this;
     const next = accept(stored, identity);
@@ -85,7 +97,7 @@ export class EnsembleIdentity implements RoleIdentity {
     const { config, environment, report } = this.#options;
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. Correct the list of servers that has the wrong address. ` +
-      "If the two are meant to be one ensemble, stop the server whose data is not needed and empty its data directory.";
+      "If the two are meant to be one ensemble, one side has lost or replaced its data, and the other may have the last copy: see `zoetrope salvage`.";
     this.#lastReport = { atMs: environment.monotonicMs(), message };
     const file = `${config.dataDir}/version-2/${IDENTITY_FILE}`;
     report({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });

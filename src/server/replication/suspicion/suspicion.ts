@@ -191,7 +191,8 @@ export class Suspicion {
     const isHeard = (id: ServerId): boolean => {
       const detector = detectors.get(id);
       const isNew = detector?.linkQuietBeats === Number.POSITIVE_INFINITY;
-      if (detector?.latest?.hearsUs && !detector.isSilent) return true;
+      const says = detector?.isSilent ? null : detector?.latest;
+      if (says?.hearsUs && says.isEstablished && says.currentEpoch === own.currentEpoch) return true;
       return detector === undefined || isNew || detector.linkQuietBeats <= 2 * detector.limit;
     };
     return {
