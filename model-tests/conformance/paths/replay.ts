@@ -26,7 +26,7 @@ export interface Rig {
   /** The outputs that an effect of the chart must cause. */
   expected(effect: ChartEffect, chart: Reference): readonly string[];
   /** The outputs that must precede the event. */
-  expectedOf?(event: EventObject): readonly string[];
+  expectedOf?(event: EventObject, chart: Reference): readonly string[];
   /** The outputs that a hot event must cause. */
   expectedHot?(handler: string, event: EventObject, chart: Reference): readonly string[];
   /** Prefix of the chart's timers, as in "peer:xstate.after…"; null: timers are not compared. */
@@ -203,7 +203,7 @@ export class Run {
       this.#step(seen);
       if (to !== "" && chart.state !== to) return failed(`the object went to ${to}, the chart to ${chart.state}`);
       timers.push(...chart.timers);
-      expected.push(...(rig.expectedOf?.(seen) ?? []));
+      expected.push(...(rig.expectedOf?.(seen, chart) ?? []));
       for (const effect of chart.effects) expected.push(...rig.expected(effect, chart));
     }
     if (!happened) return failed(`${brief(event)} did not reach the chart; ${steps.map((it) => brief(it.event))} did`);

@@ -9,6 +9,7 @@ import {
   writeInitialMessage,
   writeNotification,
 } from "../../../src/common/protocol/quorum/notification.ts";
+import { IDENTITY_FILE } from "../../../src/server/persistence/identity-file.ts";
 import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
 import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import { Database } from "../../../src/server/tree/database.ts";
@@ -130,6 +131,8 @@ export class RealMember {
   look(): void {
     const lone = this.#lone;
     for (;;) {
+      // The id of the ensemble is no part of these models.
+      if (lone.answer(isAboutIdentity)) continue;
       const effects = lone.takeEffects();
       if (effects.length === 0) return;
       for (const effect of effects) {
@@ -240,6 +243,8 @@ export class RealMember {
   }
 }
 
+const isAboutIdentity = (effect: DiskEffect): boolean =>
+  Object.values(effect).some((value) => typeof value === "string" && value.startsWith(IDENTITY_FILE));
 export const isLogWrite = (effect: DiskEffect): boolean => effect.type === "disk.write" && effect.area === "log";
 export const isLogCut = (effect: DiskEffect): boolean =>
   effect.area === "log" && (effect.type === "disk.truncate" || effect.type === "disk.remove");

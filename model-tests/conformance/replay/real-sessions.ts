@@ -282,11 +282,14 @@ export class RealSessions {
     // Followers report their clients' activity.
     for (const s of FOLLOWERS) this.#ensemble.member(s).fire("tick");
     this.#gather();
-    this.#nowMs += TICK_MS;
     const leader = this.#ensemble.member(LEADER);
-    leader.world.clock.nowMs = this.#nowMs;
-    leader.fire("tick");
-    this.#gather();
+    // A leader that missed a half tick would take that for a pause, and extend the sessions.
+    for (let half = 0; half < 2; half++) {
+      this.#nowMs += TICK_MS / 2;
+      leader.world.clock.nowMs = this.#nowMs;
+      leader.fire("tick");
+      this.#gather();
+    }
   }
 
   /** Delivers a packet that is no step of the models: a heartbeat, or an answer about a session that no commit precedes. */

@@ -177,7 +177,10 @@ export class ElectionNet {
 
   resend(words: Words, from: number, to: number): void {
     const channel = from * this.size + to;
-    if (words[this.#latest + channel] !== 0) words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
+    const latest = words[this.#latest + channel] as number;
+    if (latest === 0) return;
+    words[this.#latest + channel] = this.voters.greeting(this.state(words, from)) || latest;
+    words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
   }
 
   /**

@@ -38,6 +38,7 @@ export class Voters {
   readonly messages = new InternPool<Message | null>("messages", JSON.stringify);
   readonly #decisions = new InternPool<Decision | null>("decisions", JSON.stringify);
   readonly #quorum: QuorumConfig;
+  readonly #greetings: number[] = [];
   readonly #views: ElectionServer[] = [];
   readonly #timers: (readonly { readonly id: string; readonly event: number }[])[] = [];
   /** Notification events by sender and message. */
@@ -75,6 +76,16 @@ export class Voters {
     const made = this.event({ type: "NOTIFICATION", from, vote, state });
     this.#notifications.set(key, made);
     return made;
+  }
+
+  /** Id of the message with which a new channel begins instead of the latest one; 0 if there is none. */
+  greeting(state: number): number {
+    const chart = this.machine.snapshots.get(state);
+    if (this.#greetings[state] === undefined)
+      this.#run(contextOf(chart).self, chart, (role) => {
+        this.#greetings[state] = this.messages.intern(role.greeting);
+      });
+    return this.#greetings[state] as number;
   }
 
   decision(number: number): Decision | null {

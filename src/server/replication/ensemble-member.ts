@@ -346,10 +346,7 @@ export class EnsembleMember {
           if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
           (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(zxid, currentEpoch);
         },
-        established: (epoch: Epoch) => {
-          this.election?.established(epoch);
-          this.#electionPort.established();
-        },
+        established: (epoch: Epoch) => this.election?.established(epoch),
       },
       notifications: this.#electionPort,
       elected: (leader) => {

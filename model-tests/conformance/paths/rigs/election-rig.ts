@@ -247,11 +247,17 @@ export class ElectionRig extends RecordingRig {
     }
   }
 
-  expectedOf(event: EventObject): readonly string[] {
+  expectedOf(event: EventObject, chart: Reference): readonly string[] {
     const { peer } = event as unknown as { peer: number };
     // The larger id opens their channel, and opens it anew when it breaks.
     if (event.type === "CHANNEL_DOWN" && this.#broke) return peer < this.#variant.self ? this.#dials(peer) : [];
     if (event.type !== "CHANNEL_UP") return [];
+    if (this.#latest.has(peer) && chart.state === "settled.established") {
+      const { self, voters } = this.#variant;
+      const vote = chart.context["proposal"] as Vote;
+      const learns = voters.includes(self) ? "FOLLOWING" : "OBSERVING";
+      this.#latest.set(peer, `${vote.leader === self ? "LEADING" : learns} ${textOf(vote)}`);
+    }
     const latest = this.#latest.get(peer);
     return latest === undefined ? [] : [`wire:${peer} ${latest}`];
   }

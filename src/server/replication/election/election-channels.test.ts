@@ -28,6 +28,7 @@ function channels(self: number) {
     close: (socket) => done.push(`close ${socket}`),
     destroy: (socket) => done.push(`destroy ${socket}`),
     isForeign: () => false,
+    greeting: () => null,
     notified: () => null,
     heartbeat: () => {},
     up: (peer) => done.push(`up ${peer}`),

@@ -52,6 +52,8 @@ export interface ElectionChannelsOptions {
   /** @returns an error, or null */
   notified(from: ServerId, notification: Notification): string | null;
   heartbeat(from: ServerId, heartbeat: Heartbeat): void;
+  /** What a new channel begins with instead of the latest message, if that is outdated. */
+  greeting(): Notification | null;
   up(peer: ServerId): void;
   /** The peer does not listen, or the connection broke. */
   down(peer: ServerId): void;
@@ -149,13 +151,6 @@ export class ElectionChannels {
   /** The servers to which there is a channel. */
   get peers(): ServerId[] {
     return [...this.#channels.keys()];
-  }
-
-  /** New channels will begin with this message instead of the latest one. */
-  revise(notification: Notification): void {
-    writeNotification(this.#writer, notification);
-    const bytes = this.#writer.take();
-    for (const peer of this.#latest.keys()) this.#latest.set(peer, bytes);
   }
 
   /** The latest message for this peer will not be sent again. */
@@ -371,7 +366,10 @@ export class ElectionChannels {
         this.#drop(other);
     this.#options.up(peer);
     const latest = this.#latest.get(peer);
-    if (latest !== undefined) this.#options.write(socket, latest);
+    if (latest === undefined) return;
+    const greeting = this.#options.greeting();
+    if (greeting === null) this.#options.write(socket, latest);
+    else this.send(peer, greeting);
   }
 
   #forget(socket: number): void {

@@ -113,13 +113,6 @@ export class ElectionPort implements RoleNotifications {
     this.channels.send(to, this.#notification(state, vote));
   }
 
-  /** A server that connects from now on must not get an old vote, with which it would elect the leader on one peer's word. */
-  established(): void {
-    const role = this.#options.role();
-    const vote = role.chart.context.proposal;
-    this.channels.revise(this.#notification(role.settledState(vote), vote));
-  }
-
   #notification(state: PeerState, vote: Vote): Notification {
     const { membership, config, identity } = this.#options;
     const beats = this.hasHeartbeats && { beats: true as const };
@@ -154,6 +147,10 @@ export class ElectionPort implements RoleNotifications {
       isForeign: ({ sid, ensemble }, address) => this.#options.identity.refuses(sid, address, ensemble),
       notified: (from, notification) => this.#notified(from, notification),
       heartbeat: (from, heartbeat) => this.#heard(from, heartbeat),
+      greeting: () => {
+        const { greeting } = this.#options.role();
+        return greeting && this.#notification(greeting.state, greeting.vote);
+      },
       up: (peer) => {
         if (this.reaches(peer)) this.#up.delete(peer);
         this.#tellReach(peer);

@@ -32,6 +32,16 @@ export class ElectionRole implements RoleElection {
     this.chart.send({ type: "EPOCH_ESTABLISHED", epoch });
   }
 
+  /**
+   * What a new channel begins with once the leader is established. With this server's last vote, a newcomer would elect
+   * that leader on one peer's word.
+   */
+  get greeting(): { readonly state: PeerState; readonly vote: Vote } | null {
+    if (!this.chart.matches("settled.established")) return null;
+    const vote = this.chart.context.proposal;
+    return { state: this.#settledState(vote), vote };
+  }
+
   /** `quorum`: the quorum rule of the sender's configuration; null if it is the same as ours. */
   heard(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
     this.chart.send({ type: "NOTIFICATION", from, vote, state, ...(quorum === null ? {} : { quorum }) });
@@ -47,7 +57,7 @@ export class ElectionRole implements RoleElection {
         for (const id of effect.to ?? votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
         return;
       case "notification.answer":
-        return notifications.send(effect.to, effect.settled ? this.settledState(effect.vote) : "LOOKING", effect.vote);
+        return notifications.send(effect.to, effect.settled ? this.#settledState(effect.vote) : "LOOKING", effect.vote);
       case "election.decided":
         return elected(effect.vote.leader);
       case "election.outvoted":
@@ -57,7 +67,7 @@ export class ElectionRole implements RoleElection {
     }
   }
 
-  settledState(vote: Vote): PeerState {
+  #settledState(vote: Vote): PeerState {
     const { self, quorum } = this.#world;
     if (vote.leader === self) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
