@@ -35,7 +35,7 @@ const PROJECTS = {
   /** Searches, simulations and whatever else is generated from models and charts. */
   models: [
     "model-tests/**/*.test.ts",
-    "linearizability/{calm,checker/self-test,simulation}/**/*.test.ts",
+    "linearizability/{checker/self-test,simulation}/**/*.test.ts",
     "scripts/{chart-coverage,diagrams}/*.test.ts",
   ],
 };

@@ -1,4 +1,5 @@
 /** Runs a scenario, and counts how much it disturbs a reader and a writer at each server. */
+import { setMaxListeners } from "node:events";
 import { epochOf, type Zxid } from "../../spec/vocabulary.ts";
 import { connect } from "../../src/client/connect.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
@@ -48,6 +49,7 @@ export async function measure(cluster: Testbed, scenario: Scenario, seed: number
   ];
   const ending = new AbortController();
   const { signal } = ending;
+  setMaxListeners(0, signal);
   const rest = (ms = forMs) => time.sleep(ms, signal);
   const stage = { cluster, leader, followers, signal, rest, random: Random.of(seed, scenario.name) };
   await Promise.all([time.sleep(forMs).then(() => ending.abort()), scenario.run(stage)]);

@@ -1,9 +1,9 @@
 /** Faults that last, and under which an ensemble should stay calm. They run on processes and in the simulator. */
 import { Random } from "../../src/testing/random.ts";
 import type { Disturbance } from "../cluster/network/wire.ts";
-import type { Machine, Testbed } from "../cluster/testbed.ts";
+import type { Machine, PeerPort, Testbed } from "../cluster/testbed.ts";
 
-export interface Stage {
+interface Stage {
   readonly cluster: Testbed;
   /** As at the beginning. */
   readonly leader: Machine;
@@ -63,13 +63,15 @@ const pauses = (pauseMs: Range, runMs: Range): Fault =>
   });
 
 const links =
-  (draw: (random: Random) => Disturbance): Fault =>
+  (draw: (random: Random) => Disturbance, only?: PeerPort): Fault =>
   async ({ cluster, random, rest }, servers) => {
     const disturbance = draw(random);
     const routes = cluster.network.peerLinks.filter(({ from, to }) =>
       servers.some(({ id }) => id === from || id === to),
     );
-    const lifts = routes.flatMap(({ forth, back }) => [forth.disturb(disturbance), back.disturb(disturbance)]);
+    const lifts = routes
+      .filter(({ kind }) => kind === (only ?? kind))
+      .flatMap(({ forth, back }) => [forth.disturb(disturbance), back.disturb(disturbance)]);
     await rest();
     for (const lift of lifts) lift();
   };
@@ -128,6 +130,48 @@ export const SCENARIOS: readonly Scenario[] = [
     { name: "pauses", about: "a pause of 1 to 4 s every few seconds", silencesLeader: true },
     pauses([1000, 4000], [2000, 6000]),
   ),
+  {
+    name: "pauses/each-leader",
+    about: "a pause of 1 to 4 s every few seconds, at whichever server leads",
+    silencesLeader: true,
+    run: async (stage) => {
+      while (!stage.signal.aborted) {
+        await pauseFor(stage, await stage.cluster.leader(30_000), stage.random.int(1000, 4000));
+        await stage.rest(9000);
+      }
+    },
+  },
+  {
+    name: "pauses/long",
+    about: "all servers pause for 8 s; the leader wakes up first, and hears no client yet",
+    sessionMs: 4000,
+    run: async (stage) => {
+      const { cluster, leader } = stage;
+      const lifts = cluster.network.clientLinks.map(({ forth }) => forth.disturb({ hold: true }));
+      await Promise.all(cluster.servers.map((server) => pauseFor(stage, server, server === leader ? 7500 : 8000)));
+      for (const lift of lifts) lift();
+    },
+  },
+  {
+    name: "long-delay/txns",
+    about: "packets on the quorum ports wait in a queue for 1.5 to 2.5 s",
+    sessionMs: 40_000,
+    run: (stage) => links((random) => ({ delayMs: random.int(1500, 2500) }), "quorum")(stage, stage.cluster.servers),
+  },
+  {
+    name: "blackouts",
+    about: "all links carry nothing for 2 s every few seconds, and return one by one",
+    run: async ({ cluster, random, rest, signal }) => {
+      for (; !signal.aborted; await rest(5000)) {
+        const blackouts = cluster.network.peerLinks.map(async ({ forth, back }) => {
+          const lifts = [forth.disturb({ hold: true }), back.disturb({ hold: true })];
+          await rest(random.int(2000, 3500));
+          for (const lift of lifts) lift();
+        });
+        await Promise.all(blackouts);
+      }
+    },
+  },
   {
     name: "large-tree",
     about: "a follower of a tree of 20 MB restarts, at 0.4 to 1 MB/s",

@@ -32,7 +32,7 @@ export const DEEP: readonly Check[] = [
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
   { name: "sessions", seconds: 130, tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"] },
   { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
-  { name: "calm", seconds: 70, tests: ["linearizability/calm/"] },
+  { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },
   { name: "storage", seconds: 80, tests: ["model-tests/models/storage-search", "model-tests/simulator/hostile-disks"] },
   { name: "scenes", seconds: 110, tests: ["model-tests/simulator/"] },
   { name: "recipes", seconds: 110, tests: ["linearizability/simulation/recipes/"] },

@@ -17,16 +17,16 @@ const BEATS_TO_CONFIRM = 20;
 /** An election waits for the log, two epochs and the history, one after the other. */
 const WRITES_PER_ELECTION = 4;
 /** A write that takes so long is reported. */
-export const STALLED_AFTER_MS = 2500;
+const STALLED_AFTER_MS = 2500;
 
-export interface SuspicionInput {
+interface SuspicionInput {
   readonly self: ServerId;
   readonly beatMs: number;
   readonly syncLimitMs: number;
   readonly initLimitMs: number;
 }
 
-export interface SuspicionContext extends SuspicionInput {
+interface SuspicionContext extends SuspicionInput {
   /** The latest verdict; null once the chart has acted on it. */
   readonly verdict: Verdict | null;
   /** The vote with which heartbeats would decide the election. */
