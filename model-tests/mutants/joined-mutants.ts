@@ -66,7 +66,7 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
     parts: JOINED_PARTS.promised,
     bounds: CRASH,
     killer: "E3 ElectedIsMostRecent",
-    depth: 19,
+    depth: 18,
   }),
   mutant("M40 a vote lacks the last zxid", {
     story: "The vote lacks the last zxid: within an epoch the server with the highest id wins.",
@@ -81,7 +81,7 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
     parts: JOINED_PARTS.leaderSilent,
     bounds: LATE,
     killer: "L1 AllServersConverge",
-    depth: 18,
+    depth: 17,
   }),
   mutant("M40 a server keeps its vote after its role has ended", {
     story:
