@@ -118,6 +118,16 @@ test("the last election reaches from the votes to the end of the synchronization
   expect(lastElection([], marks)).toBeNull();
 });
 
+test("the last election keeps its votes if a follower's clock puts its answers before the leader's question", () => {
+  const heard = [
+    end(1, "to", 3, "votes for 3", 10),
+    end(1, "to", 3, "ACKEPOCH", 11),
+    end(1, "to", 3, "ACK", 12, EPOCH),
+    end(3, "to", 1, "LEADERINFO", 13, EPOCH),
+  ];
+  expect(lastElection(arrowsOf(heard), [])?.messages).toHaveLength(4);
+});
+
 test("in rows, no two messages are at the same height", () => {
   const heard = [
     end(1, "to", 2, "votes for 1", 10),

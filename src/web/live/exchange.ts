@@ -184,8 +184,8 @@ export interface Election {
 
 /** A pause of this length separates an election from what happened before and after it. */
 const PAUSE_MS = 3000;
-/** All other packets belong to the synchronization of the epoch before. */
-const BEFORE_LEADERINFO: ReadonlySet<string> = new Set(["FOLLOWERINFO", "OBSERVERINFO"]);
+/** Other packets with earlier zxids belong to the epoch before. By its sender's clock, an answer can precede LEADERINFO. */
+const BEFORE_LEADERINFO: ReadonlySet<string> = new Set(["FOLLOWERINFO", "OBSERVERINFO", "ACKEPOCH"]);
 /** Limit for an election in which servers voted for a long time. */
 const MOST_MESSAGES = 200;
 
@@ -196,7 +196,8 @@ export function lastElection(arrows: readonly Arrow[], marks: readonly LaneMark[
   const middle = arrows.findIndex(({ name, zxid }) => name === "LEADERINFO" && epochOf(zxid) === epoch);
   if (middle === -1) return null;
   const isPause = (at: number): boolean => (arrows[at + 1]?.sentMs ?? Infinity) - (arrows[at]?.sentMs ?? 0) > PAUSE_MS;
-  const isBefore = ({ kind, name }: Arrow): boolean => kind === "election" || BEFORE_LEADERINFO.has(name);
+  const isBefore = ({ kind, name, zxid }: Arrow): boolean =>
+    kind === "election" || BEFORE_LEADERINFO.has(name) || epochOf(zxid) === epoch;
   let first = middle;
   while (first > 0 && !isPause(first - 1) && isBefore(arrows[first - 1] as Arrow) && middle - first < MOST_MESSAGES / 2)
     first--;
