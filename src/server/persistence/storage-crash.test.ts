@@ -3,6 +3,7 @@
  * appears, and the tree is exactly that of the surviving txns.
  */
 import fc from "fast-check";
+import { snapshotsOf } from "./file-names.ts";
 import { expect, test } from "vitest";
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
@@ -144,12 +145,17 @@ class Run {
   }
 
   #recovering = true;
+  /** Whether a TRUNC goes back so far that a purge may have removed what it needs. It must then fail, and not guess. */
+  #truncatesPurged = false;
+  /** The last txn that the oldest snapshot which a purge has kept may contain. */
+  #purgedUpTo = 0;
 
   #start(): StorageHarness {
     const server = new StorageHarness(this.disk, { snapRetainCount: 3 });
     server.msPerLook = this.#msPerLook;
     server.storage.recover();
     this.#heard = 0;
+    this.#truncatesPurged = false;
     this.#recovering = true;
     return server;
   }
@@ -190,11 +196,16 @@ class Run {
     // From now until TRUNC is done, later txns may or may not be on the disk.
     this.expected.acked = Math.min(this.expected.acked, zxid);
     this.#recovering = true;
+    this.#truncatesPurged = zxid < this.#purgedUpTo;
     this.#server.storage.truncate(zxid);
   }
 
   #hear(): void {
-    const { facts } = this.#server;
+    const { facts, reports } = this.#server;
+    if (reports.splice(0).some(({ data }) => data?.["code"] === "PURGE")) {
+      const [, secondNewest] = snapshotsOf([...this.disk.files("snap").keys()].map((name) => ({ name, size: 0 })));
+      this.#purgedUpTo = secondNewest!.zxid;
+    }
     for (; this.#heard < facts.length; this.#heard++) {
       const fact = facts[this.#heard]!;
       switch (fact.type) {
@@ -210,8 +221,8 @@ class Run {
           this.#recovered(fact);
           break;
         case "STORAGE_FAILED":
-          expect(fact.code).toBe("ENOSPC");
-          expect(this.disk.fault).not.toBeNull();
+          if (fact.code === "ENOSPC") expect(this.disk.fault).not.toBeNull();
+          else expect(this.#truncatesPurged, fact.message).toBe(true);
           // Nothing is acknowledged after a failure.
           expect(this.#heard).toBe(facts.length - 1);
           break;
