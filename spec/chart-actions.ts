@@ -9,6 +9,8 @@
  * on: { ACK: hot("leader.ack") }
  * ```
  */
+import { type ActionName, implementing } from "./abstract-actions.ts";
+
 export type ChartActions<TEffect extends Named> = {
   [Type in TEffect["type"] | "hot"]: (
     args: unknown,
@@ -30,8 +32,8 @@ export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
 }
 
 /** The event is allowed in this state and handled by a core, without the interpreter (for the rules see hot-table.ts). */
-export function hot<const Name extends HandlerName>(handler: Name) {
-  return { actions: { type: "hot", params: { handler } } } as const;
+export function hot<const Name extends HandlerName>(handler: Name, ...implemented: ActionName[]) {
+  return { actions: { type: "hot", params: { handler } }, meta: implementing(...implemented) } as const;
 }
 
 /** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */

@@ -13,6 +13,8 @@ import { startAll } from "./processes.ts";
 /** Time in ms for a damaged server to start serving; after that it gets an empty directory. */
 const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
+/** The excuse of a server with damage that it need not notice. */
+export const MAY_NOT_NOTICE = "its files are damaged";
 const NEEDS_OTHERS = "the other servers must be a quorum";
 
 /** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
@@ -27,7 +29,7 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
   await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
     inject: async () => {
       member.heldDown = true;
-      member.excused = "its files are damaged";
+      member.excused = MAY_NOT_NOTICE;
       await member.kill();
       done = damage(files, context.random);
     },

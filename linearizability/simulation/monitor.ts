@@ -1,9 +1,12 @@
 /**
- * Watches simulated servers for what no client can see: the invariants of `spec/` about commits and about servers without
- * a leader, and the servers' own complaints. The history checker evaluates the invariants about clients.
+ * Watches simulated servers for what no client can see: whether they follow spec/proof, the invariants of `spec/` about
+ * commits and about servers without a leader, and the servers' own complaints.
+ * The history checker evaluates the invariants about clients.
  */
 
 import { CommitGhost } from "../../model-tests/models/servers/commit-ghost.ts";
+import { REFINEMENT } from "../../model-tests/refinement/actor.ts";
+import { Refinement } from "../../model-tests/refinement/refinement.ts";
 import { byName } from "../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
@@ -11,10 +14,10 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Report } from "../../src/common/io/environment.ts";
 import { isServed } from "../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Line } from "../history/format.ts";
 import { SyncWatch } from "./sync-watch.ts";
 
-const HAS_QUORUM = byName(SERVICE_INVARIANTS, "CommitHasQuorum")[0]!;
 const IS_KEPT = byName(SERVICE_INVARIANTS, "CommittedIsKept")[0]!;
 const IS_COMMITTED = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
 const LETS_GO = byName(SERVICE_INVARIANTS, "LeaderlessServerLetsGo")[0]!;
@@ -28,29 +31,29 @@ export interface Failure {
 export class Monitor {
   readonly failures: Failure[] = [];
   readonly ghost: CommitGhost;
+  readonly refinement: Refinement;
   /** By process: the time on its own clock at which it last stopped serving. */
   readonly #lostLeaderMs = new WeakMap<Server, number>();
   readonly #syncs: SyncWatch;
   #isStopped = false;
 
-  constructor(voters: readonly number[]) {
-    this.ghost = new CommitGhost(voters, (txn) => {
-      if (HAS_QUORUM.holds({ log: [txn] })) return;
-      const voters = txn.configurations.map((ids) => ids.join(", ")).join(" and of ");
-      const facts = `${formatZxid(txn.zxid as Zxid)} needs a majority of ${voters}, and is logged by ${txn.loggedBy?.join(", ")}`;
-      this.#violated(HAS_QUORUM, facts);
-    });
+  constructor(voters: readonly number[], nowMs: () => number) {
+    this.ghost = new CommitGhost(voters);
+    this.refinement = new Refinement({ voters, nowMs, failed: (detail) => this.fail(REFINEMENT, detail) });
     this.#syncs = new SyncWatch(this.ghost);
   }
 
   /** To be called for each new process. */
-  started(server: Server): void {
-    if (!server.config.standalone && !this.#isStopped) this.ghost.watch(server);
+  started(server: Server, disk: FakeDisk): void {
+    if (server.config.standalone || this.#isStopped) return;
+    this.ghost.watch(server);
+    this.refinement.watch(server, disk);
   }
 
   /** The history that was watched so far has ended, as by a restore. */
   stop(): void {
     this.#isStopped = true;
+    this.refinement.stop();
   }
 
   stepped(server: Server): void {

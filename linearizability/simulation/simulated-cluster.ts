@@ -59,7 +59,7 @@ export class SimulatedCluster implements Testbed {
     this.#random = random;
     this.time = time;
     this.ids = Array.from({ length: voters + observers }, (_, index) => index + 1);
-    this.monitor = new Monitor(this.ids.slice(0, voters));
+    this.monitor = new Monitor(this.ids.slice(0, voters), () => time.clock.nowMs);
     recorder.observed = (line) => this.monitor.recorded(line);
     this.network = new SimulatedNetwork(this.ids, { clock: time.clock, random, delayMs: upTo(networkMs) });
     this.servers = this.ids.map(
@@ -166,6 +166,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   drift(server: SimulatedMachine, rate: number): void {
+    this.monitor.refinement.stopLeases();
     server.drift(rate);
   }
 
@@ -179,7 +180,7 @@ export class SimulatedCluster implements Testbed {
     const { recorder, entered } = this.#options;
     const states = new Map<string, string>();
     this.#states.set(machine, states);
-    this.monitor.started(server);
+    this.monitor.started(server, machine.process.disk);
     if (this.#options.prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
     recorder.server({ server: machine.id, state: "started" });

@@ -9,6 +9,7 @@ import type { Random } from "../../src/testing/random.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 import { logOfFiles, type ServerLog } from "../checker/witness/server-log.ts";
 import type { DataFiles, Lift, Machine } from "../cluster/testbed.ts";
+import { MAY_NOT_NOTICE } from "../nemeses/damage.ts";
 import type { Monitor } from "./monitor.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -207,12 +208,12 @@ export class SimulatedMachine implements Machine {
       names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),
       read: (name) => Buffer.from(disk.files(areaOf(name)).get(name)!),
       write: (name, bytes) => {
-        this.#wasDamaged = true;
         disk.put(areaOf(name), name, bytes);
+        this.#damaged();
       },
       remove: (name) => {
-        this.#wasDamaged = true;
         for (const area of AREAS) disk.remove(area, name);
+        this.#damaged();
       },
       keep: (names) => void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),
     };
@@ -221,6 +222,11 @@ export class SimulatedMachine implements Machine {
   /** For the history checker. */
   logs(): ServerLog[] {
     return [...this.#copies, this.#log("")];
+  }
+
+  #damaged(): void {
+    this.#wasDamaged = true;
+    if (this.excused === MAY_NOT_NOTICE) this.#options.monitor.refinement.acceptFiles(this.id);
   }
 
   #log(copy: string, names?: readonly string[]): ServerLog {

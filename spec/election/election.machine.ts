@@ -7,6 +7,7 @@
  * better vote can arrive, so the server decides without the finalize wait (deviations.md, "finalize wait").
  */
 import { assign, setup } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { chartActions } from "../chart-actions.ts";
 import { isVoter } from "../quorum.ts";
 import { type Epoch, NO_ZXID, type PeerState, type ServerId, type Vote, type Zxid } from "../vocabulary.ts";
@@ -86,6 +87,9 @@ const answer = (settled: boolean) =>
       settled,
     }),
   }) as const;
+
+const look = { target: "looking", meta: implementing("stand", "vote") } as const;
+const decide = { target: "#election.settled", meta: implementing("elect") } as const;
 
 export const electionMachine = setup({
   types: {
@@ -171,7 +175,7 @@ export const electionMachine = setup({
     idle: {
       description: "The server is still recovering its data and has no vote yet.",
       on: {
-        LOOK: "looking",
+        LOOK: look,
         // Before its own history is known, the server has no vote; the sender repeats its notification.
         NOTIFICATION: {},
       },
@@ -265,6 +269,7 @@ export const electionMachine = setup({
           },
           {
             guard: "changesProposal",
+            meta: implementing("vote"),
             target: ".weighing",
             actions: [
               assign(({ context, event }) => {
@@ -324,14 +329,14 @@ export const electionMachine = setup({
         finalizing: {
           description: "A quorum agrees. Waiting a moment, because a better vote may still arrive.",
           always: [
-            { guard: "everyoneSpoke", target: "#election.settled" },
+            { guard: "everyoneSpoke", ...decide },
             {
               guard: "quorumLost",
               target: "collecting",
               description: "One of these voters has changed its vote or has joined another leader.",
             },
           ],
-          after: { finalizeWait: "#election.settled" },
+          after: { finalizeWait: decide },
         },
       },
     },
@@ -340,7 +345,7 @@ export const electionMachine = setup({
       initial: "awaitingEpoch",
       entry: { type: "election.decided", params: ({ context }) => ({ vote: context.proposal }) },
       on: {
-        LOOK: "looking",
+        LOOK: look,
         NOTIFICATION: [
           {
             guard: "looking",

@@ -156,7 +156,7 @@ const life = handlerSetup.createStateConfig({
     },
     sendingHistory: {
       description: "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
-      meta: inZab("steps ℓ.2.1 and ℓ.3.3", "LearnerHandler.syncFollower"),
+      meta: inZab("steps ℓ.2.1 and ℓ.3.3", "LearnerHandler.syncFollower", "synchronize"),
       entry: { type: "history.send", params: ({ context }) => ({ learnerZxid: context.learnerZxid }) },
       on: {
         HISTORY_SENT: {

@@ -7,13 +7,11 @@ import { epochOf, type Zxid } from "../vocabulary.ts";
 import type { LoggedTxn, TxnHeader, WithLog } from "./session.invariants.ts";
 
 export interface CommittedTxn extends LoggedTxn {
-  /**
-   * The voters that had it on their disks when its own leader committed it; null if it was committed as part of a later
-   * epoch's initial history.
-   */
-  readonly loggedBy: readonly number[] | null;
-  /** The voters of the configuration before it; for a reconfig, those of the new one too. */
-  readonly configurations: readonly (readonly number[])[];
+  /** Whether it was committed with the initial history of a later epoch. */
+  readonly isInherited: boolean;
+  readonly isReconfig: boolean;
+  /** Those of the configuration before it. */
+  readonly voters: readonly number[];
 }
 
 export interface Answer {
@@ -51,18 +49,6 @@ export type RecordedWorld = WithLog & Pick<ServiceWorld, "clients">;
 const LONGEST_WITHOUT_LEADER_MS = 1000;
 
 export const SERVICE_INVARIANTS = [
-  {
-    id: "P1",
-    name: "CommitHasQuorum",
-    sentence:
-      "A leader commits a txn only if a majority has logged it; a reconfig, one of the old voters and one of the new.",
-    holds: ({ log }: Pick<ServiceWorld, "log">) =>
-      log.every(
-        ({ loggedBy, configurations }) =>
-          loggedBy === null ||
-          configurations.every((voters) => 2 * voters.filter((id) => loggedBy.includes(id)).length > voters.length),
-      ),
-  },
   {
     id: "P2",
     name: "CommittedIsKept",
@@ -145,7 +131,7 @@ export const SERVICE_INVARIANTS = [
     sentence: "Without a fault or a reconfig, every request is answered, even if an observer changes its master.",
     holds: ({ hasFailed, log, clients }: Pick<ServiceWorld, "hasFailed" | "log" | "clients">) =>
       hasFailed ||
-      log.some(({ configurations }) => configurations.length > 1) ||
+      log.some(({ isReconfig }) => isReconfig) ||
       clients.every(({ unanswered }) => unanswered.length === 0),
   },
   {
@@ -165,7 +151,7 @@ export const SERVICE_INVARIANTS = [
     sentence: "A leader makes no txn after the reconfig that takes its vote.",
     holds: ({ log, epochs }: Pick<ServiceWorld, "log" | "epochs">) =>
       epochs.every(({ epoch, leader }) =>
-        log.every(({ zxid, configurations: [voters] }) => epochOf(zxid as Zxid) !== epoch || voters?.includes(leader)),
+        log.every(({ zxid, voters }) => epochOf(zxid as Zxid) !== epoch || voters.includes(leader)),
       ),
   },
 ] as const;

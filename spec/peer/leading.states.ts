@@ -4,6 +4,7 @@
  */
 
 import { assign } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
@@ -58,12 +59,12 @@ export const leading = peerSetup.createStateConfig({
           description:
             "Waiting until a quorum, with this server, has stored the epoch and sent its last zxids. None may have a more recent history.",
           tags: "epochAnnounced",
-          meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
+          meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck", "acceptEpoch"),
           entry: [
             { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
             { type: "learners.announceEpoch", params: ({ context }) => ({ epoch: context.newEpoch }) },
           ],
-          always: { guard: "quorumAcceptedEpoch", target: "#peer.leading.synchronization" },
+          always: { guard: "quorumAcceptedEpoch", target: "#peer.leading.synchronization", meta: implementing("lead") },
           on: {
             ACCEPTED_EPOCH_WRITTEN: {
               guard: "wantedAccepted",
@@ -91,12 +92,12 @@ export const leading = peerSetup.createStateConfig({
       description:
         "Zab phase 2: waiting until a quorum, with this server, has stored the epoch and its initial history, which is the leader's.",
       tags: ["epochAnnounced", "epochAccepted"],
-      meta: inZab("steps ℓ.2.1 and ℓ.2.2", "Leader.waitForNewLeaderAck"),
+      meta: inZab("steps ℓ.2.1 and ℓ.2.2", "Leader.waitForNewLeaderAck", "enterEpoch"),
       entry: [
         { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         { type: "learners.synchronize", params: ({ context }) => ({ epoch: context.newEpoch }) },
       ],
-      always: { guard: "quorumSynced", target: "broadcast" },
+      always: { guard: "quorumSynced", target: "broadcast", meta: implementing("establish", "deliver") },
       after: { initLimit: toSettling },
       on: {
         CURRENT_EPOCH_WRITTEN: {
@@ -116,7 +117,7 @@ export const leading = peerSetup.createStateConfig({
       description:
         "Zab phase 3: the leader is established. It orders writes and commits them once a quorum has logged them.",
       tags: ["epochAnnounced", "epochAccepted", "established", "serving"],
-      meta: inZab("steps ℓ.3.1 and ℓ.3.2", "Leader.propose, Leader.processAck"),
+      meta: inZab("steps ℓ.3.1 and ℓ.3.2", "Leader.propose, Leader.processAck", "append", "track", "acceptEpoch"),
       entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
       exit: {
         type: "broadcast.close",
@@ -125,12 +126,12 @@ export const leading = peerSetup.createStateConfig({
         }),
       },
       on: {
-        ACK: hot("leader.ack"),
-        REQUEST: hot("leader.request"),
-        LEARNER_PING: hot("leader.ping"),
+        ACK: hot("leader.ack", "commit", "deliver"),
+        REQUEST: hot("leader.request", "propose"),
+        LEARNER_PING: hot("leader.ping", "touch"),
         LEARNER_REVALIDATE: hot("leader.revalidate"),
-        LEARNER_CAUGHT_UP: hot("leader.caughtUp"),
-        LOG_APPENDED: hot("leader.appended"),
+        LEARNER_CAUGHT_UP: hot("leader.caughtUp", "commit", "deliver"),
+        LOG_APPENDED: hot("leader.appended", "ack", "commit", "deliver"),
         TREE_DIFFERS: treeDiffers,
         EPOCH_OVERTAKEN: {
           target: toSettling,

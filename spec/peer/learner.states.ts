@@ -7,6 +7,7 @@
  * durable, then currentEpoch, then the ack (ZOOKEEPER-3911, -4643, -4646, -4685).
  */
 import { assign } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import { NO_ZXID, type Zxid } from "../vocabulary.ts";
@@ -87,11 +88,12 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
       persistingAcceptedEpoch: {
         description:
           "The accepted epoch must be on disk before it is acknowledged. From then on, leaders of smaller epochs are rejected.",
-        meta: inZab("step f.1.2", "Learner.registerWithLeader"),
+        meta: inZab("step f.1.2", "Learner.registerWithLeader", "acceptEpoch"),
         entry: { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         on: {
           ACCEPTED_EPOCH_WRITTEN: {
             guard: "wantedAccepted",
+            meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
             target: synchronizing,
             actions: [
               assign({ acceptedEpoch: ({ event }) => event.epoch }),
@@ -142,6 +144,7 @@ function synchronization(kind: "participant" | "observer") {
       },
       truncating: {
         description: "Removing txns that the leader does not have. The tree is loaded again from the remaining txns.",
+        meta: implementing("truncate"),
         entry: [
           peerSetup.assign({ treeInDoubt: true }),
           { type: "log.truncate", params: ({ event }) => ({ zxid: zxidOf(event) }) },
@@ -189,6 +192,7 @@ function synchronization(kind: "participant" | "observer") {
       },
       persistingSnapshot: {
         description: "The received tree must be on disk before later txns are logged (ZOOKEEPER-3642).",
+        meta: implementing("truncate", "installSnapshot"),
         entry: [
           { type: "history.open", params: ({ event }) => ({ after: zxidOf(event) }) },
           { type: "snapshot.take", params: ({ event }) => ({ zxid: zxidOf(event) }) },
@@ -222,6 +226,7 @@ function synchronization(kind: "participant" | "observer") {
       loggingHistory: {
         description:
           "Committed txns are logged, synced and applied to the tree. Uncommitted ones wait (ZOOKEEPER-4394).",
+        meta: implementing("append"),
         entry: "history.log",
         on: {
           ...live,
@@ -231,11 +236,13 @@ function synchronization(kind: "participant" | "observer") {
       },
       persistingCurrentEpoch: {
         description: "With this epoch on disk, the server may win an election, so its history had to be stored first.",
+        meta: implementing("enterEpoch"),
         entry: { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         on: {
           ...live,
           CURRENT_EPOCH_WRITTEN: {
             guard: "wantedCurrent",
+            meta: kind === "participant" ? implementing("ackNewLeader") : {},
             target: "awaitingUpToDate",
             actions: [
               assign({ currentEpoch: ({ event }) => event.epoch }),
@@ -252,6 +259,7 @@ function synchronization(kind: "participant" | "observer") {
           ...live,
           UPTODATE: {
             target: serving,
+            meta: implementing("deliver"),
             // The second ack of NEWLEADER, which the leader expects and ignores.
             actions: { type: "packet.send", params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }) },
           },
@@ -266,20 +274,20 @@ function broadcast(kind: "participant" | "observer") {
     kind === "participant"
       ? ({
           PROPOSAL: hot("learner.proposal"),
-          COMMIT: hot("learner.commit"),
+          COMMIT: hot("learner.commit", "deliver"),
         } as const)
-      : ({ INFORM: hot("learner.inform") } as const);
+      : ({ INFORM: hot("learner.inform", "deliver") } as const);
   return peerSetup.createStateConfig({
     description:
       "Zab phase 3: clients are served. Proposals are logged and acknowledged, commits are applied in order.",
-    meta: inZab("steps f.3.2 and f.3.3", "Follower.processPacket, Observer.processPacket"),
+    meta: inZab("steps f.3.2 and f.3.3", "Follower.processPacket, Observer.processPacket", "append"),
     tags: ["established", "serving"],
     entry: { type: "learner.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
     exit: "learner.close",
     on: {
       ...live,
-      LOG_APPENDED: hot("learner.appended"),
-      PING: hot("learner.ping"),
+      LOG_APPENDED: hot("learner.appended", "ack"),
+      PING: hot("learner.ping", "follow"),
       SYNC: hot("learner.sync"),
       REVALIDATE: hot("learner.revalidate"),
       TREE_DIFFERS: treeDiffers,

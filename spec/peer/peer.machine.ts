@@ -9,6 +9,7 @@
  */
 
 import { assign } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
@@ -61,6 +62,7 @@ const life = peerSetup.createStateConfig({
     },
     looking: {
       description: "LOOKING: fast leader election is running (see the election chart).",
+      meta: implementing("leave"),
       entry: [
         forgetRole,
         {
@@ -83,7 +85,7 @@ const life = peerSetup.createStateConfig({
       states: {
         voting: {
           description: "The servers exchange votes; no client is served.",
-          on: { LEADER_MISSED: "readOnly" },
+          on: { LEADER_MISSED: { target: "readOnly", meta: implementing("deliver") } },
         },
         readOnly: {
           description:

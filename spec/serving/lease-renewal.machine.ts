@@ -5,13 +5,14 @@
  * has received. So a server may send it something only while the session cannot expire within that time.
  *
  * A server reports the clients that it has heard, and the leader confirms the report after a quorum has answered a ping.
- * Then no leader, present or future, expires such a session until T after its client was heard. This assumes that the
- * clocks of clients and servers run at the same rate; they need not show the same time.
+ * Then no leader, present or future, expires such a session until T after its client was heard. Clocks need not show
+ * the same time; spec/proof/lease.ts has the bound on their drift.
  *
  * Many idle clients cause a report per round trip, so the chart is compiled to an integer. An event that a state does not
  * list changes nothing. The timers only send clients away: whether a client is answered depends on its lease alone.
  */
 import { setup } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 // Ages of a lease, as parts of T.
@@ -22,8 +23,10 @@ export const ANSWER_UNTIL = 1 / 3;
 export const SEND_AWAY_FROM = 1 / 2;
 /** Part of T that the leader has for its confirmation. */
 export const CONFIRM_WITHIN = 1 / 6;
+/** A session expires so much later than T, which allows for clocks that drift and for answers that are under way. */
+export const EXPIRY_MARGIN = 1 / 100;
 
-/** The same in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and gets twice that time. */
+/** CONFIRM_WITHIN in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and gets twice that time. */
 export function confirmLimitMs(timeoutMs: number, lastMs: number): number {
   return Math.max(timeoutMs * CONFIRM_WITHIN, Math.min(2 * lastMs, timeoutMs * SEND_AWAY_FROM));
 }
@@ -70,7 +73,7 @@ const leaseSetup = setup({
   },
 });
 
-const confirm = (target: string) => ({ target, actions: "leases.extend" }) as const;
+const confirm = (target: string) => ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
 const beginWithoutLeader = { target: "#leaderless", actions: "wait.begin" } as const;
 
 const checking = leaseSetup.createStateConfig({

@@ -7,6 +7,7 @@
  * closeSession is prepared (ZOOKEEPER-1208: nodes that it creates in the meantime remain).
  */
 import { setup } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 export type SessionEvent =
@@ -47,12 +48,12 @@ const life = sessionSetup.createStateConfig({
       description: "The client sends messages in time. Writes are accepted from the session's owner.",
       initial: "opening",
       on: {
-        TOUCHED: hot("session.touch"),
+        TOUCHED: hot("session.touch", "touch"),
         WRITE: hot("session.write"),
         REATTACHED: {},
         MOVED: ".moved",
         CLOSE_PREPARED: "closing",
-        DEADLINE_PASSED: "expired",
+        DEADLINE_PASSED: { target: "expired", meta: implementing("expire") },
       },
       states: {
         // A write may already be prepared, since its txn is ordered after createSession.

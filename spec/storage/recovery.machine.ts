@@ -15,6 +15,7 @@
  * start, TRUNC removes newer snapshots too, and a log that is ahead of currentEpoch is explained by acceptedEpoch.
  */
 import { assign } from "xstate";
+import { implementing } from "../abstract-actions.ts";
 import { NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
 import {
   acceptedBehind,
@@ -271,6 +272,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         revoking: {
           description: "Storing that this server has no vote. What remains of its files could look like a history.",
+          meta: implementing("loseHistory"),
           entry: "recovery.revokeVote",
           on: {
             EPOCH_WRITTEN: {
@@ -327,6 +329,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         writingCurrent: {
           description:
             "Needed for a formerly standalone directory, or after a crash between the synced txns and currentEpoch.",
+          meta: implementing("catchUpEpoch", "enterEpoch"),
           entry: {
             type: "recovery.writeEpoch",
             params: ({ context }) => ({ kind: "currentEpoch", epoch: dueEpoch(context) }),

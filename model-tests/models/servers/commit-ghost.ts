@@ -1,6 +1,6 @@
 /** What is committed in a run, which no single server knows. It watches the servers' logs and trees. */
 import type { CommittedTxn, ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
-import { counterOf, epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import { epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { parseMembership, quorumOf } from "../../../src/server/config/ensemble/membership.ts";
@@ -15,8 +15,8 @@ const KINDS: Readonly<Record<number, CommittedTxn["kind"]>> = {
 export class CommitGhost {
   readonly log: CommittedTxn[] = [];
   readonly epochs: ServiceWorld["epochs"][number][] = [];
-  /** Every txn that a server has passed to its log, and the servers on whose disks it has been. */
-  readonly #proposed = new Map<number, { readonly txn: Txn; readonly loggedBy: Set<number> }>();
+  /** Every txn that a server has passed to its log. */
+  readonly #proposed = new Map<number, Txn>();
   readonly #committed: (txn: CommittedTxn) => void;
   readonly #isCommitted = new Set<number>();
   #voters: readonly number[];
@@ -24,7 +24,7 @@ export class CommitGhost {
   /** The client's number of the request. To be replaced if clients repeat xids. */
   numberOf = (txn: Txn): number => txn.cxid;
 
-  constructor(voters: readonly number[], committed: (txn: CommittedTxn) => void) {
+  constructor(voters: readonly number[], committed: (txn: CommittedTxn) => void = () => {}) {
     this.#voters = voters;
     this.#committed = committed;
   }
@@ -40,7 +40,7 @@ export class CommitGhost {
 
   /** The committed txns with their contents. */
   txns(): Txn[] {
-    return this.log.map(({ zxid }) => this.#proposed.get(zxid)!.txn);
+    return this.log.map(({ zxid }) => this.#proposed.get(zxid)!);
   }
 
   /** To be called for each new process. */
@@ -48,14 +48,13 @@ export class CommitGhost {
     const { storage, replica } = server;
     const append = storage.append.bind(storage);
     storage.append = (zxid, entry) => {
-      if (!this.#proposed.has(zxid))
-        this.#proposed.set(zxid, { txn: decodeTxn(Buffer.from(entry)), loggedBy: new Set() });
+      if (!this.#proposed.has(zxid)) this.#proposed.set(zxid, decodeTxn(Buffer.from(entry)));
       append(zxid, entry);
     };
     const deliverTxn = replica.deliverTxn.bind(replica);
     replica.deliverTxn = (txn, entry) => {
       this.stepped(server);
-      if (leads(server)) this.#commit(txn.zxid, [...(this.#proposed.get(txn.zxid)?.loggedBy ?? [])]);
+      if (leads(server)) this.#commit(txn.zxid, false);
       deliverTxn(txn, entry);
     };
   }
@@ -63,11 +62,6 @@ export class CommitGhost {
   /** To be called after each step of a server. */
   stepped(server: Server): void {
     const { serverId } = server.config;
-    for (let zxid = server.storage.durable as number; counterOf(zxid as Zxid) > 0; zxid--) {
-      const loggedBy = this.#proposed.get(zxid)?.loggedBy;
-      if (loggedBy === undefined || loggedBy.has(serverId)) break;
-      loggedBy.add(serverId);
-    }
     if (!leads(server)) return;
     const epoch = server.member.peer.context.newEpoch;
     if (this.epochs.findLast((known) => known.epoch === epoch) !== undefined) return;
@@ -76,7 +70,7 @@ export class CommitGhost {
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
     this.epochs.push({ epoch, leader: serverId, history });
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
-    for (const zxid of history) this.#commit(zxid, null);
+    for (const zxid of history) this.#commit(zxid, true);
   }
 
   #historyUpTo(last: Zxid): number[] {
@@ -87,16 +81,14 @@ export class CommitGhost {
     return [...before, ...own.reverse()];
   }
 
-  #commit(zxid: number, loggedBy: readonly number[] | null): void {
+  #commit(zxid: number, isInherited: boolean): void {
     if (this.#isCommitted.has(zxid)) return;
     this.#isCommitted.add(zxid);
-    const proposed = this.#proposed.get(zxid)!.txn;
+    const proposed = this.#proposed.get(zxid)!;
     const { sessionId, body } = proposed;
-    const configurations = [this.#voters];
-    if (body.type === OpCode.reconfig) {
-      this.#voters = quorumOf(parseMembership(String(body.data))!).voters;
-      configurations.push(this.#voters);
-    }
+    const voters = this.#voters;
+    const isReconfig = body.type === OpCode.reconfig;
+    if (isReconfig) this.#voters = quorumOf(parseMembership(String(body.data))!).voters;
     const txn: CommittedTxn = {
       zxid,
       session: formatSessionId(sessionId),
@@ -107,8 +99,9 @@ export class CommitGhost {
       via: 0,
       owner: 0,
       expired: null,
-      loggedBy,
-      configurations,
+      isInherited,
+      isReconfig,
+      voters,
     };
     this.log.splice(this.log.findLastIndex((known) => known.zxid < zxid) + 1, 0, txn);
     this.#committed(txn);

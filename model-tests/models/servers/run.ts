@@ -11,6 +11,8 @@ import type { ServerConfig } from "../../../src/server/config/config.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
 import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
+import { REFINEMENT } from "../../refinement/actor.ts";
+import { Refinement } from "../../refinement/refinement.ts";
 import { configOf } from "../../simulator/world.ts";
 import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
@@ -82,14 +84,19 @@ class Run implements FaultTarget {
   readonly #ids: readonly number[];
   readonly #setting: Setting;
   readonly #tell: ((line: string) => void) | undefined;
-  readonly #ghost = new CommitGhost(VOTERS, ({ zxid, kind, path, session, cxid, loggedBy }) =>
+  readonly #ghost = new CommitGhost(VOTERS, ({ zxid, kind, path, session, cxid }) =>
     this.#happened(() => {
       const client = this.#clients.find((it) => it.session === session)?.name ?? "nobody";
       const what =
         kind === "write" ? `#${cxid} of ${client} on ${path}` : kind === "close" ? `${client} expires` : "no change";
-      return `${formatZxid(zxid as Zxid)} is committed (${what})${loggedBy ? `, logged by s${loggedBy.join(", s")}` : ""}`;
+      return `${formatZxid(zxid as Zxid)} is committed (${what})`;
     }),
   );
+  readonly #refinement = new Refinement({
+    voters: VOTERS,
+    nowMs: () => this.#nowMs,
+    failed: (detail) => this.#fail(REFINEMENT, detail),
+  });
   readonly #servers = [...VOTERS, OBSERVER].map(() => ({
     state: "",
     hasWorked: false,
@@ -112,6 +119,7 @@ class Run implements FaultTarget {
     this.#setting = setting;
     this.#tell = tell;
     this.#ghost.numberOf = numberOf;
+    if (setting.apacheEpoch !== undefined) this.#refinement.stopLeases();
     const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
     this.#ids = ids;
     this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];
@@ -148,6 +156,7 @@ class Run implements FaultTarget {
     const machine = this.ensemble.server(id);
     machine.start();
     this.#ghost.watch(machine.server!);
+    this.#refinement.watch(machine.server!, machine.disk);
     this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
     if (this.#setting.snapshots) Object.defineProperty(machine.server!.replica, "mostLogBytes", { value: 1 });
   }
@@ -385,7 +394,7 @@ class Run implements FaultTarget {
     );
     reach(
       "the next history answers a kept connection's write",
-      kept.some(({ zxid }) => log.find((txn) => txn.zxid === zxid)?.loggedBy === null),
+      kept.some(({ zxid }) => log.find((txn) => txn.zxid === zxid)?.isInherited),
     );
     reach("a client moves", a.connections > 1);
     reach("an unanswered write takes effect", a.unanswered.some(isWritten));
@@ -401,11 +410,11 @@ class Run implements FaultTarget {
     reach("s1 leads", this.ensemble.leader()?.id === 1);
     reach(
       "a reconfig is committed",
-      log.some(({ configurations }) => configurations.length > 1),
+      log.some(({ isReconfig }) => isReconfig),
     );
     reach(
       "the next epoch completes a reconfig",
-      log.some(({ configurations, loggedBy }) => configurations.length > 1 && loggedBy === null),
+      log.some(({ isReconfig, isInherited }) => isReconfig && isInherited),
     );
   }
 }

@@ -5,6 +5,7 @@
  */
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
+import { REFINEMENT } from "../../refinement/actor.ts";
 import { FAULT_KINDS, type Fault } from "./faults.ts";
 import { CALM, type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS } from "./properties.ts";
 import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
@@ -23,7 +24,7 @@ export interface ServersBounds extends Setting {
 /** For each stage so far: the index of its fault, and its point. */
 type Schedule = readonly (readonly [fault: number, point: number])[];
 
-const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), NO_COMPLAINT, RECOVERS, CALM];
+const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), REFINEMENT, NO_COMPLAINT, RECOVERS, CALM];
 
 /** `run`: a mutant passes the function from its own copy of the code. */
 export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Schedule> {

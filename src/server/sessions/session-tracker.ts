@@ -1,4 +1,4 @@
-import { CONFIRM_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
+import { CONFIRM_WITHIN, EXPIRY_MARGIN } from "../../../spec/serving/lease-renewal.machine.ts";
 import {
   type SessionEffect,
   type SessionEvent,
@@ -49,11 +49,13 @@ interface SessionFunctions {
   WRITE(session: TrackedSession, owner: ServerId): ErrorCode;
 }
 
+const withMargin = (timeoutMs: number): number => timeoutMs * (1 + EXPIRY_MARGIN);
+
 const handlers: HandlersOf<SessionHot, SessionFunctions> = {
   "session.touch": (session, queue, timeoutMs, nowMs) => {
     session.timeoutMs = timeoutMs;
     // A late report about an earlier connection may name a shorter timeout than the one that the client relies on.
-    if (nowMs + timeoutMs >= session.deadlineMs) queue.touch(session, timeoutMs, nowMs);
+    if (nowMs + withMargin(timeoutMs) >= session.deadlineMs) queue.touch(session, withMargin(timeoutMs), nowMs);
   },
   "session.write": (session, owner) => {
     if (session.owner === NOBODY) session.owner = owner;
@@ -181,7 +183,7 @@ export class SessionTracker {
     if (!this.touch(id, timeoutMs, nowMs)) return false;
     const session = this.#sessions.get(id);
     assert(session !== undefined, "What was touched is there.");
-    this.#queue.touch(session, timeoutMs, nowMs);
+    this.#queue.touch(session, withMargin(timeoutMs), nowMs);
     this.#step(session, session.owner === owner || session.owner === NOBODY ? "REATTACHED" : "MOVED");
     session.owner = owner;
     return true;
@@ -243,7 +245,7 @@ export class SessionTracker {
   #track(id: SessionId, state: number, timeoutMs: number, owner: number, nowMs: number): void {
     const session = new TrackedSession(id, state, timeoutMs, owner);
     this.#sessions.set(id, session);
-    this.#queue.touch(session, timeoutMs, nowMs);
+    this.#queue.touch(session, withMargin(timeoutMs), nowMs);
   }
 
   #step(session: TrackedSession, type: SessionEvent["type"]): void {

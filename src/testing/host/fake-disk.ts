@@ -62,6 +62,8 @@ export class FakeDisk {
   fault: ((effect: DiskEffect) => DiskFault | null) | null = null;
   /** Writes that would make the total size of all files larger than this fail with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
+  /** Called when an effect or a crash may have changed what is durable of a file; not for `put` and `remove`. */
+  changed: ((area: DiskArea, name: string) => void) | null = null;
 
   readonly #random: DiskChoices;
   #deliver: (input: DiskInput) => void = () => {};
@@ -114,7 +116,11 @@ export class FakeDisk {
     for (const area of AREAS) {
       for (const [name, file] of [...this.#areas[area]]) {
         if (!file.named && this.#random.chance(0.5)) this.#areas[area].delete(name);
-        else this.#settle(file);
+        else {
+          const hadChanges = file.changes.length > 0;
+          this.#settle(file);
+          if (hadChanges) this.changed?.(area, name);
+        }
       }
     }
   }
@@ -139,6 +145,12 @@ export class FakeDisk {
   /** The files of a directory as the process sees them. Do not change the buffers. */
   files(area: DiskArea): ReadonlyMap<string, Buffer> {
     return new Map([...this.#areas[area]].map(([name, file]) => [name, file.content.whole()]));
+  }
+
+  /** What a power failure is sure to leave of a file; null if it may leave no such file. */
+  durable(area: DiskArea, name: string): PagedBytes | null {
+    const file = this.#areas[area].get(name);
+    return file?.named ? file.durable : null;
   }
 
   /** Creates or replaces a file with durable content, without the server's knowledge. */
@@ -230,21 +242,26 @@ export class FakeDisk {
         return { bytes: deflateRawSync(effect.bytes, { level: effect.level, finishFlush: Z_SYNC_FLUSH }) };
       case "disk.write":
         this.#write(effect);
+        if (effect.sync) this.changed?.(effect.area, effect.file);
         return {};
       case "disk.rename": {
         const file = this.#fileFor(effect.area, effect.from);
         files.delete(effect.from);
         files.set(effect.to, file);
         file.named = true;
+        this.changed?.(effect.area, effect.to);
+        this.changed?.(effect.area, effect.from);
         return {};
       }
       case "disk.remove":
         files.delete(effect.file);
+        this.changed?.(effect.area, effect.file);
         return {};
       case "disk.truncate": {
         const file = this.#fileFor(effect.area, effect.file);
         change(file, { type: "resize", length: effect.length });
         sync(file);
+        this.changed?.(effect.area, effect.file);
         return {};
       }
     }

@@ -1,0 +1,37 @@
+/** Steps and states as text. */
+import type { Name, Term } from "../../spec/proof/logic.ts";
+import type { Bindings, Cell, Interpretation, State } from "./state.ts";
+import { freeNames, isVariable, partsOf, tuples } from "./terms.ts";
+
+/** `s = s1, e = 2` */
+export const describeBindings = ({ show }: Interpretation, names: readonly Name[], bindings: Bindings): string =>
+  names.map(({ name, sort }) => `${name} = ${show(sort, bindings[name]!)}`).join(", ");
+
+/** `acceptedEpoch(s1) = 2`, `not intact(s2)` */
+export function describeCell({ show }: Interpretation, [{ name, params, sort }, args, value]: Cell): string {
+  const entry =
+    args.length === 0 ? name : `${name}(${params.map((param, at) => show(param.sort, args[at]!)).join(", ")})`;
+  return typeof value === "number" ? `${entry} = ${show(sort, value)}` : value ? entry : `not ${entry}`;
+}
+
+/** The entries of the state that these guards of an action read. */
+export function describeReads(
+  state: State,
+  guards: readonly Term[],
+  params: readonly Name[],
+  args: Bindings,
+): string[] {
+  const { interpretation } = state;
+  const lines = guards
+    .flatMap((guard) => [...partsOf(guard)])
+    .flatMap((part) => {
+      if (part.kind !== "application" || !isVariable(part.of)) return [];
+      const quantified = freeNames(part).filter((name) => !params.includes(name));
+      return tuples(quantified.map(({ sort }) => interpretation.domain(sort))).map((values) => {
+        const bindings = Object.fromEntries(quantified.map(({ name }, at) => [name, values[at]!]));
+        const at = part.args.map((arg) => state.evaluate(arg, { ...args, ...bindings }) as number);
+        return describeCell(interpretation, [part.of, at, state.read(part.of, at)]);
+      });
+    });
+  return [...new Set(lines)];
+}

@@ -1,0 +1,76 @@
+/** Histories as numbers. They form a tree, in which a history's parent lacks its last txn. */
+import { counterOf, epochOf, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
+
+export const EMPTY = 0;
+const SHOWN_RUNS = 3;
+
+interface Entry {
+  readonly zxid: Zxid;
+  /** Tells txns with the same zxid apart. */
+  readonly checksum: number;
+  readonly parent: number;
+  /** The nearest ancestor that is not a first child, or the entry itself. Between the two, the tree is a line. */
+  readonly branch: number;
+  readonly children: number[];
+}
+
+export class Histories {
+  readonly all = [EMPTY];
+  readonly #entries: Entry[] = [{ zxid: ZERO_ZXID, checksum: 0, parent: -1, branch: EMPTY, children: [] }];
+
+  /** The history with one more txn. @throws RangeError unless its zxid is larger, which the axioms assume */
+  extend(parent: number, zxid: Zxid, checksum = 0): number {
+    const { children, branch, zxid: last } = this.#entries[parent]!;
+    if (zxid <= last) throw new RangeError(`The txn ${short(zxid)} comes after ${short(last)}.`);
+    const known = children.find((child) => this.zxidOf(child) === zxid && this.#entries[child]!.checksum === checksum);
+    if (known !== undefined) return known;
+    const id = this.#entries.length;
+    this.#entries.push({ zxid, checksum, parent, branch: children.length === 0 ? branch : id, children: [] });
+    children.push(id);
+    this.all.push(id);
+    return id;
+  }
+
+  zxidOf(history: number): Zxid {
+    return this.#entries[history]!.zxid;
+  }
+
+  /** -1 for the empty history. */
+  parentOf(history: number): number {
+    return this.#entries[history]!.parent;
+  }
+
+  isPrefix(prefix: number, history: number): boolean {
+    const { branch } = this.#entries[prefix]!;
+    let at = history;
+    while (at > prefix && this.#entries[at]!.branch !== branch) at = this.parentOf(this.#entries[at]!.branch);
+    return at >= prefix;
+  }
+
+  /** The longest prefix that ends at this zxid or before it. */
+  upTo(history: number, zxid: Zxid): number {
+    let at = history;
+    while (at !== EMPTY && this.zxidOf(at) > zxid) at = this.parentOf(at);
+    return at;
+  }
+
+  /** The prefixes of `history` that are longer than `prefix`, shortest first. */
+  between(prefix: number, history: number): number[] {
+    const found: number[] = [];
+    for (let at = history; at > prefix; at = this.parentOf(at)) found.push(at);
+    return found.reverse();
+  }
+
+  /** `[1.1-1.5 3.1]`: the last runs of zxids, each as epoch and counter. */
+  show(history: number): string {
+    const zxids = this.between(EMPTY, history).map((it) => this.zxidOf(it));
+    const parts = zxids.map((zxid, at) => {
+      if (zxids[at - 1] !== zxid - 1) return ` ${short(zxid)}`;
+      return zxids[at + 1] === zxid + 1 ? "" : `-${short(zxid)}`;
+    });
+    const runs = parts.join("").trim().split(" ");
+    return `[${runs.length > SHOWN_RUNS ? "… " : ""}${runs.slice(-SHOWN_RUNS).join(" ")}]`;
+  }
+}
+
+const short = (zxid: Zxid): string => `${epochOf(zxid)}.${counterOf(zxid)}`;

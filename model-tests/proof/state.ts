@@ -1,0 +1,144 @@
+/** Evaluates the formulas and actions of spec/proof on concrete values. */
+import type { Action, Declaration, Operator, Sort, Term } from "../../spec/proof/logic.ts";
+
+/** Everything but a truth value is a number; interpretation.ts says which. */
+export type Value = number | boolean;
+/** Values of names. */
+export type Bindings = Record<string, Value>;
+
+/** The meaning of sorts and constants. */
+export interface Interpretation {
+  /** What a quantifier ranges over. */
+  domain(sort: Sort): readonly number[];
+  readonly constants: Readonly<Record<string, (...args: number[]) => Value>>;
+  show(sort: Sort, value: Value): string;
+}
+
+/** One entry of a state variable. */
+export type Cell = readonly [variable: Declaration, args: readonly number[], value: Value];
+
+export class State {
+  readonly interpretation: Interpretation;
+  readonly #tables = new Map<Declaration, Map<string | number, Cell>>();
+
+  /** All other entries have their initial values. */
+  constructor(interpretation: Interpretation, cells: Iterable<Cell> = []) {
+    this.interpretation = interpretation;
+    for (const cell of cells) this.write(...cell);
+  }
+
+  /** The entries that differ from the initial state. */
+  get cells(): Cell[] {
+    const all = [...this.#tables.values()].flatMap((table) => [...table.values()]);
+    return all.filter(([variable, args, value]) => value !== this.#initial(variable, args));
+  }
+
+  read(variable: Declaration, args: readonly number[]): Value {
+    return this.#tables.get(variable)?.get(keyOf(args))?.[2] ?? this.#initial(variable, args);
+  }
+
+  write(variable: Declaration, args: readonly number[], value: Value): void {
+    if (!this.#tables.has(variable)) this.#tables.set(variable, new Map());
+    this.#tables.get(variable)!.set(keyOf(args), [variable, args, value]);
+  }
+
+  evaluate(term: Term, bindings: Bindings = {}): Value {
+    return compiled(term)(this, bindings);
+  }
+
+  /** The first guard that does not hold; null if the step is possible. */
+  refusal({ guards }: Action, args: Bindings): string | null {
+    for (const sentence in guards) if (!this.evaluate(guards[sentence]!, args)) return sentence;
+    return null;
+  }
+
+  /** Takes the step, or returns its `refusal`. */
+  take(action: Action, args: Bindings): string | null {
+    const refusal = this.refusal(action, args);
+    if (refusal !== null) return refusal;
+    const cells = action.effects.map(
+      ({ target, value }): Cell => [
+        target.of,
+        target.args.map((arg) => this.evaluate(arg, args) as number),
+        this.evaluate(value, args),
+      ],
+    );
+    for (const cell of cells) this.write(...cell);
+    return null;
+  }
+
+  #initial({ initially, params }: Declaration, args: readonly number[]): Value {
+    const bindings: Bindings = {};
+    for (const [at, { name }] of params.entries()) bindings[name] = args[at]!;
+    return this.evaluate(initially!, bindings);
+  }
+}
+
+/** Arguments are integers below 2^26. */
+const keyOf = (args: readonly number[]): string | number =>
+  args.length > 2 ? args.join() : (args[0] ?? 0) * 2 ** 26 + (args[1] ?? 0);
+
+type Compiled = (state: State, bindings: Bindings) => Value;
+
+const cache = new WeakMap<Term, Compiled>();
+
+function compiled(term: Term): Compiled {
+  let known = cache.get(term);
+  if (known === undefined) {
+    known = compile(term);
+    cache.set(term, known);
+  }
+  return known;
+}
+
+function compile(term: Term): Compiled {
+  switch (term.kind) {
+    case "name":
+      return (_, bindings) => bindings[term.name]!;
+    case "literal":
+      return () => term.value;
+    case "operation":
+      return operation(term.operator, term.args.map(compile));
+    case "application": {
+      const args = term.args.map(compile);
+      const { of } = term;
+      return (state, bindings) => {
+        const values = args.map((arg) => arg(state, bindings) as number);
+        return of.initially === null ? state.interpretation.constants[of.name]!(...values) : state.read(of, values);
+      };
+    }
+    case "forAll":
+      // If the result is false, the bindings keep the values for which it is.
+      return term.names.reduce<Compiled>(
+        (body, { name, sort }) =>
+          (state, bindings) =>
+            state.interpretation.domain(sort).every((value) => {
+              bindings[name] = value;
+              return body(state, bindings);
+            }),
+        compile(term.body),
+      );
+  }
+}
+
+function operation(operator: Operator, args: readonly Compiled[]): Compiled {
+  const [a, b, c] = args as [Compiled, Compiled, Compiled];
+  switch (operator) {
+    case "and":
+      return (state, bindings) => args.every((arg) => arg(state, bindings));
+    case "or":
+      return (state, bindings) => args.some((arg) => arg(state, bindings));
+    case "not":
+      return (state, bindings) => !a(state, bindings);
+    case "=":
+      return (state, bindings) => a(state, bindings) === b(state, bindings);
+    case "ite":
+      return (state, bindings) => (a(state, bindings) ? b : c)(state, bindings);
+    case "<=":
+      return (state, bindings) => a(state, bindings) <= b(state, bindings);
+    case "-":
+      return (state, bindings) => Number(a(state, bindings)) - Number(b(state, bindings));
+    case "*":
+      return (state, bindings) => Number(a(state, bindings)) * Number(b(state, bindings));
+  }
+}

@@ -1,0 +1,163 @@
+/** Which actions of spec/proof/lease.ts a process takes. */
+import { followedAt } from "../../spec/proof/lease.ts";
+import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
+import { sessionMachine } from "../../spec/session/session.machine.ts";
+import type { SessionId } from "../../spec/vocabulary.ts";
+import { compileTable } from "../../src/common/charts/compiled-table.ts";
+import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
+import { isServed } from "../../src/server/requests/connection/connection-table.ts";
+import type { Server } from "../../src/server/server.ts";
+import type { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import type { Actor } from "./actor.ts";
+import type { ChartClaims } from "./chart-claims.ts";
+import { before } from "./intercept.ts";
+
+const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).states;
+
+/** The sessions of a run that the proof is about: global ones, until their clients close them or change their timeouts. */
+export class Sessions {
+  readonly timeoutsMs: number[] = [];
+  /** By history. */
+  readonly expiries = new Map<number, number>();
+  readonly numbers = new Map<SessionId, number>();
+  isStopped = false;
+
+  /** An assumption of the proof no longer holds. */
+  stop(): void {
+    this.isStopped = true;
+    this.numbers.clear();
+  }
+}
+
+export interface LeaseMappingOptions {
+  readonly server: Server;
+  readonly actor: Actor;
+  readonly claims: ChartClaims;
+  readonly sessions: Sessions;
+  nowMs(): number;
+}
+
+export class LeaseMapping {
+  readonly #options: LeaseMappingOptions;
+  /** The `fromMs` of each connection, as far as the abstract state has it. */
+  readonly #leases = new WeakMap<ClientConnection, number>();
+  #tracker: SessionTracker | undefined;
+  /** The last one in which the process has served. */
+  #epoch = 0;
+
+  constructor(options: LeaseMappingOptions) {
+    this.#options = options;
+    const { leases } = options.server.service;
+    const send = leases.send.bind(leases);
+    leases.send = (event) => {
+      if (event.type !== "REPORT_CONFIRMED") return send(event);
+      const state = LEASE_STATES[leases.state]!;
+      const connections = [...options.server.service.connections()].filter((it) => this.#leased(it) !== undefined);
+      send(event);
+      options.claims.during(leaseRenewalMachine, state, event.type, () => {
+        for (const connection of connections)
+          if (connection.lease.fromMs !== this.#leases.get(connection)) this.#lease("renewLease", connection);
+      });
+    };
+  }
+
+  serves(e: number, isLeader: boolean): void {
+    const { server, sessions } = this.#options;
+    this.#epoch = e;
+    if (!isLeader) return;
+    for (const [id] of server.database.sessions) this.#asLeader("track", sessions.numbers.get(id as SessionId));
+  }
+
+  /** To be called when the role of a leader may have got its tracker, before that is used. */
+  watchTracker(): void {
+    const { server, sessions, claims } = this.#options;
+    const tracker = server.member.primary?.tracker;
+    if (tracker === undefined || tracker === this.#tracker) return;
+    this.#tracker = tracker;
+    before(tracker, "touch", (id, timeoutMs) => this.#asLeader("touch", this.#numberOf(id, timeoutMs)));
+    const expire = tracker.expire.bind(tracker);
+    tracker.expire = (nowMs) => {
+      const expired = expire(nowMs);
+      for (const id of expired)
+        claims.during(sessionMachine, "alive", "DEADLINE_PASSED", () =>
+          this.#asLeader("expire", sessions.numbers.get(id)),
+        );
+      return expired;
+    };
+  }
+
+  /** To be called before the action `propose`. */
+  proposes(history: number, { sessionId, cxid, body }: Txn): void {
+    const { numbers, timeoutsMs, expiries, isStopped } = this.#options.sessions;
+    if (body.type === OpCode.createSession && !isStopped) {
+      if (!numbers.has(sessionId)) numbers.set(sessionId, timeoutsMs.push(body.timeOut) - 1);
+      this.#asLeader("track", numbers.get(sessionId));
+    }
+    if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
+    if (cxid === 0) expiries.set(history, numbers.get(sessionId)!);
+    else numbers.delete(sessionId);
+  }
+
+  follows(e: number): void {
+    const actor = this.#now();
+    actor.take("follow", { s: actor.id, e });
+  }
+
+  wrote(effects: readonly Effect[]): void {
+    const { service, database } = this.#options.server;
+    const sockets = effects.flatMap((effect) => (effect.type === "socket.write" ? [effect.socket] : []));
+    if (sockets.length === 0) return;
+    for (const connection of service.connections()) {
+      const x = sockets.includes(connection.socket) ? this.#leased(connection) : undefined;
+      if (x === undefined) continue;
+      // A client that has fallen silent still gets its watch events, unless it has ephemeral nodes to lose.
+      if (connection.heardMs <= this.#leases.get(connection)! && !database.ownsEphemerals(connection.sessionId))
+        continue;
+      const actor = this.#now();
+      actor.take("answer", { s: actor.id, x });
+    }
+  }
+
+  /** The number of its session, if the connection is served under a lease. A new one gets its first lease here. */
+  #leased(connection: ClientConnection): number | undefined {
+    const { database, member } = this.#options.server;
+    const { state, sessionId, timeoutMs } = connection;
+    if (!isServed[state] || !database.sessions.has(sessionId) || member.peer.matches("looking.readOnly"))
+      return undefined;
+    const x = this.#numberOf(sessionId, timeoutMs);
+    if (x !== undefined && !this.#leases.has(connection)) this.#lease("grantLease", connection);
+    return x;
+  }
+
+  #lease(action: "grantLease" | "renewLease", connection: ClientConnection): void {
+    const actor = this.#now();
+    const [e, t, x] = [this.#epoch, connection.lease.fromMs, this.#options.sessions.numbers.get(connection.sessionId)!];
+    this.#leases.set(connection, t);
+    actor.take(action, { s: actor.id, e, x, t, q: actor.those((s) => actor.get(followedAt, s, e) >= t) });
+  }
+
+  #asLeader(action: "track" | "touch" | "expire", x: number | undefined): void {
+    if (x === undefined) return;
+    const { actor } = this.#options;
+    this.follows(this.#epoch);
+    actor.take(action, { l: actor.id, e: this.#epoch, x });
+  }
+
+  #numberOf(id: SessionId, timeoutMs: number): number | undefined {
+    const { numbers, timeoutsMs } = this.#options.sessions;
+    const x = numbers.get(id);
+    if (x === undefined || timeoutsMs[x] === timeoutMs) return x;
+    numbers.delete(id);
+    return undefined;
+  }
+
+  /** The actor, after the time has advanced. */
+  #now(): Actor {
+    const { actor, nowMs } = this.#options;
+    actor.take("wait", { t: nowMs() });
+    return actor;
+  }
+}

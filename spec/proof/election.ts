@@ -1,0 +1,91 @@
+/**
+ * Fast leader election on top of zab.ts. No theorem about Zab rests on it, because a leader compares histories again in
+ * `lead`. It only makes that comparison succeed. So a server may also join a leader, or appoint one, without these actions.
+ */
+import { d, each, h, l, q, quorum, type Server, s } from "./axioms.ts";
+import {
+  type Actions,
+  and,
+  equal,
+  exists,
+  FALSE,
+  type Formula,
+  given,
+  type Lemma,
+  named,
+  or,
+  set,
+  TRUE,
+  variable,
+} from "./logic.ts";
+import { currentEpoch, history, intact, notMoreRecent, standingOf } from "./zab.ts";
+
+const r = named("Round", "r");
+
+/** l has proposed itself with the currentEpoch d and the history h. */
+const stood = variable("stood", [l, d, h], FALSE);
+export const voted = variable("voted", [s, r, l, d, h], FALSE);
+const elected = variable("elected", [r, l, d, h], FALSE);
+/** For the proof: s was intact and had d and h on its disk when it proposed itself; when it voted in round r. */
+const hadAsCandidate = variable("hadAsCandidate", [s, d, h], FALSE);
+const hadAsVoter = variable("hadAsVoter", [s, r, d, h], FALSE);
+
+const asCandidate = hadAsCandidate(s, ...standingOf(s));
+const asVoter = hadAsVoter(s, r, ...standingOf(s));
+
+export const ELECTION_ACTIONS = {
+  stand: {
+    about: "s begins to look for a leader, and proposes itself with the currentEpoch d and the history h.",
+    params: { s, d, h },
+    guards: {
+      "s is not damaged": intact(s),
+      "d is the currentEpoch on the disk": equal(d, currentEpoch(s)),
+      "h is the history on the disk": equal(h, history(s)),
+    },
+    effects: [set(stood(s, d, h), TRUE), set(asCandidate, or(asCandidate, intact(s)))],
+  },
+  vote: {
+    about: "s votes in round r for l, with the currentEpoch d and the history h.",
+    params: { s, r, l, d, h },
+    guards: {
+      "s is not damaged": intact(s),
+      "l has proposed itself so": stood(l, d, h),
+      "s has no more recent history": notMoreRecent(standingOf(s), [d, h]),
+    },
+    effects: [set(voted(s, r, l, d, h), TRUE), set(asVoter, or(asVoter, intact(s)))],
+  },
+  elect: {
+    about: "s counts the votes of q in round r, and takes l for the leader.",
+    params: { s, r, l, d, h, q },
+    guards: {
+      "q is a quorum": quorum(q),
+      "all in q have cast this vote": each(q, (voter) => voted(voter, r, l, d, h)),
+    },
+    effects: [set(elected(r, l, d, h), TRUE)],
+  },
+} satisfies Actions;
+
+const wasNotAhead = (voter: Server): Formula =>
+  exists("Epoch", (epoch) =>
+    exists("History", (own) => and(hadAsVoter(voter, r, epoch, own), notMoreRecent([epoch, own], [d, h]))),
+  );
+
+const someQuorum = (holds: (voter: Server) => Formula): Formula =>
+  exists("Servers", (voters) => and(quorum(voters), each(voters, holds)));
+
+export const ELECTION_PROOF = {
+  uses: [],
+  invariants: {
+    "a candidate names what it has": given(stood(l, d, h)).holds(hadAsCandidate(l, d, h)),
+    "a vote is for a candidate that is not behind": given(voted(s, r, l, d, h)).holds(stood(l, d, h), wasNotAhead(s)),
+    "an election has the votes of a quorum": given(elected(r, l, d, h)).holds(
+      someQuorum((voter) => voted(voter, r, l, d, h)),
+    ),
+  },
+  theorems: {
+    /** The winner has had a history at least as recent as those that a quorum had in that round. */
+    ElectedIsMostRecent: given(elected(r, l, d, h)).holds(
+      someQuorum((voter) => and(hadAsCandidate(l, d, h), wasNotAhead(voter))),
+    ),
+  },
+} satisfies Lemma;
