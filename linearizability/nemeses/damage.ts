@@ -2,7 +2,7 @@
  * Damages or removes files of servers. What a server can notice and repair is combined with other faults. For the rest,
  * such as an empty directory, no other fault is injected until the server has caught up.
  */
-import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
+import { COMMIT_MARK_FILE, markIn } from "../../src/server/persistence/commit-mark.ts";
 import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/log/log-format.ts";
 import type { Random } from "../../src/testing/random.ts";
@@ -204,13 +204,15 @@ const wiped: Damage = (files) => {
 const erasedLogEnd: Damage = (files, random) => {
   const file = namesOf(files, "log.").at(-1);
   if (file === undefined || !files.names().includes(COMMIT_MARK_FILE)) return null;
-  const committed = Number.parseInt(files.read(COMMIT_MARK_FILE).toString("latin1"), 16);
+  const committed = markIn(files.read(COMMIT_MARK_FILE));
   const bytes = files.read(file);
   const scanner = new RecordScanner(bytes.length);
   scanner.reset(bytes, LOG_HEADER_BYTES);
   const starts: number[] = [];
   while (scanner.next() && scanner.zxid <= committed) starts.push(scanner.recordAt);
   if (starts.length === 0) return null;
+  // A power failure must not take that knowledge away before the server has seen the damage.
+  files.write(COMMIT_MARK_FILE, files.read(COMMIT_MARK_FILE));
   const from = random.pick(starts.slice(-3)) + random.pick([0, 5, 30]);
   files.keep([file]);
   files.write(file, random.chance(0.5) ? bytes.subarray(0, from) : bytes.fill(0, from));
@@ -228,6 +230,12 @@ const unreadableEpoch: Damage = (files, random) => {
   files.write(file, Buffer.from(text));
   return `${file} reads ${JSON.stringify(text)}`;
 };
+
+/** Does some damage that a server must notice before it matters, and describes it. */
+export function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
+  const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
+  return random.pick(isRunning ? anyTime : [...anyTime, erasedLogEnd])(files, random) ?? "nothing to damage";
+}
 
 /** The servers whose disks are bad in this run. Damage can stay unnoticed for long, so they are always the same. */
 const fragile = new WeakMap<Testbed, readonly Machine[]>();
@@ -247,9 +255,6 @@ export const BIT_ROT: Nemesis = {
     const { cluster, random } = context;
     const member = random.pick(fragile.get(cluster)!);
     const files = cluster.disks.files(member);
-    const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
-    const strike = (damages: readonly Damage[]): void =>
-      context.point([member.id], `server ${member.id}: ${random.pick(damages)(files, random) ?? "nothing to damage"}`);
     // The file is read and written as a whole, so the server must not write to it meanwhile.
     const isPaused = member.healthy && random.chance(0.3);
     await context.fault([member.id], `files of server ${member.id} while it ${isPaused ? "runs" : "is down"}`, {
@@ -260,7 +265,8 @@ export const BIT_ROT: Nemesis = {
           await member.kill();
         }
         await context.hold(20);
-        if (!member.healthy) strike(member.running ? anyTime : [...anyTime, erasedLogEnd]);
+        if (!member.healthy)
+          context.point([member.id], `server ${member.id}: ${noticedDamage(files, random, member.running)}`);
       },
       during: async () => isPaused || context.hold(holdMs),
       heal: () => (isPaused ? member.resume() : startAll([member])),

@@ -1,9 +1,6 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { copyBuildWith } from "../../model-tests/mutants/edited-build.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { expect, test } from "vitest";
+import { withEditedBuild } from "../../model-tests/mutants/edited-build.ts";
 import { SCENARIOS } from "../calm/scenarios.ts";
 import { disturbances } from "./calm.ts";
 
@@ -31,11 +28,7 @@ test.for([
   ["the postponement of expiries", "pauses/long", `${REPLICATION}/leader/primary.js`, "!this.#hearsClients(nowMs)", "false"],
   ["the early answer to a move", "slow-move", `${CONNECTION}/session-opening.js`, "isAlive &&", "false &&"],
 ] as const)("a scenario fails without %s", { timeout: 600_000 }, async ([, name, file, before, after]) => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-mutant-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  for (const shared of ["node_modules", "package.json"]) symlinkSync(inCheckout(shared), join(directory, shared));
-  copyBuildWith({ file, before, after }, join(directory, "build"), ["spec", "src", "model-tests", "linearizability"]);
-  const edited = await import(join(directory, "build/linearizability/simulation/calm.js"));
+  const edited = await withEditedBuild({ file, before, after }, (build) => import(join(build, "linearizability/simulation/calm.js")));
   let seed = 1;
   while (seed <= 6 && (await edited.disturbances(name, seed)).length === 0) seed++;
   expect(seed).toBeLessThanOrEqual(6);

@@ -4,6 +4,7 @@ import type { Report } from "../../src/common/io/environment.ts";
 import type { Input } from "../../src/common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
 import type { Random } from "../../src/testing/random.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
@@ -202,19 +203,8 @@ export class SimulatedMachine implements Machine {
   }
 
   get files(): DataFiles {
-    const { disk } = this.process;
-    const areaOf = (name: string): DiskArea => (name.startsWith("log.") ? "log" : "snap");
     return {
-      names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),
-      read: (name) => Buffer.from(disk.files(areaOf(name)).get(name)!),
-      write: (name, bytes) => {
-        disk.put(areaOf(name), name, bytes);
-        this.#damaged();
-      },
-      remove: (name) => {
-        for (const area of AREAS) disk.remove(area, name);
-        this.#damaged();
-      },
+      ...filesOn(this.process.disk, () => this.#damaged()),
       keep: (names) => void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),
     };
   }
@@ -256,6 +246,24 @@ export class SimulatedMachine implements Machine {
       if (!this.heldDown) this.start();
     });
   }
+}
+
+/** It keeps no copies. */
+export function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
+  const areaOf = (name: string): DiskArea => (name.startsWith("log.") ? "log" : "snap");
+  return {
+    names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),
+    read: (name) => Buffer.from(disk.files(areaOf(name)).get(name)!),
+    write: (name, bytes) => {
+      disk.put(areaOf(name), name, bytes);
+      changed();
+    },
+    remove: (name) => {
+      for (const area of AREAS) disk.remove(area, name);
+      changed();
+    },
+    keep: () => {},
+  };
 }
 
 /** Adds the item until the fault is lifted. */

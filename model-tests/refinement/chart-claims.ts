@@ -34,7 +34,7 @@ export class ChartClaims implements Judge {
   readonly #started: Claims = new Map();
   #hot: ReadonlyMap<ActionName, string> = new Map();
   readonly #states = new Map<string, string>();
-  #lastOfPeer = "at its start";
+  #lastOfPeer = "";
 
   constructor(fail: (text: string) => void) {
     this.#fail = fail;
@@ -42,6 +42,7 @@ export class ChartClaims implements Judge {
 
   processStarts(): void {
     this.#states.clear();
+    this.#lastOfPeer = "peer: recovering";
     this.#hot = new Map();
     justTaken.clear();
   }
@@ -56,13 +57,17 @@ export class ChartClaims implements Judge {
     for (const { meta } of justTaken) for (const action of actionsIn(meta)) this.#due.set(action, where);
     justTaken.clear();
     if (machine === peerMachine) {
-      if (to.startsWith("looking")) this.#started.clear();
       this.#hot = hotClaims(to);
       this.#lastOfPeer = `after ${where}`;
     }
     for (const { meta } of machine === undefined ? [] : lineage(machine, to))
       for (const action of actionsIn(meta)) this.#started.set(action, `after ${where}`);
     return from;
+  }
+
+  /** The server looks for a leader, so all that its states have started must be over. */
+  settled(): void {
+    this.#started.clear();
   }
 
   /** Runs `step` as a transition of a chart that is compiled to a table. It may take its actions for any number of clients. */

@@ -10,7 +10,7 @@ import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/lo
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { PagedBytes } from "../../src/testing/host/paged-bytes.ts";
 import { EMPTY, type Histories } from "../proof/histories.ts";
-import type { Durable } from "./zab-mapping.ts";
+import type { Cause, Durable } from "./zab-mapping.ts";
 
 interface LogRecord {
   readonly zxid: Zxid;
@@ -59,18 +59,18 @@ export class DurableFiles implements Durable {
         if (withEpochs || !EPOCH_FILES.includes(name)) this.read(area, name);
   }
 
-  /** The server has changed this file. @returns whether it is a new snapshot */
-  read(area: DiskArea, name: string): boolean {
+  /** The server has changed this file. */
+  read(area: DiskArea, name: string): Cause {
     const bytes = this.#disk.durable(area, name);
     const log = parseLogName({ name, size: 0 });
     const snapshot = parseSnapshotName({ name, size: 0 });
     if (EPOCH_FILES.includes(name)) this.#readEpoch(name, bytes);
     if (log !== null) this.#readLog(log.zxid, bytes);
-    if (snapshot === null) return false;
+    if (snapshot === null) return "other";
     if (bytes === null) this.#snapshots.delete(name);
     else this.#snapshots.set(name, snapshot.zxid);
     this.#replay();
-    return bytes !== null;
+    return "snapshot";
   }
 
   #readEpoch(name: string, bytes: PagedBytes | null): void {

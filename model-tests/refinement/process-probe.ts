@@ -83,13 +83,15 @@ export class ProcessProbe {
   }
 
   #peerStepped(from: string, event: string): void {
-    const { server, zab, latest, entered } = this.#options;
+    const { server, zab, claims, latest, entered } = this.#options;
     const [peer, e] = [this.#peer, this.#epoch];
     const enters = (state: Parameters<typeof peer.matches>[0]) =>
       peer.matches(state) && !peerStates.matches(from, state);
     const gains = (tag: Parameters<typeof peer.hasTag>[0]) => peer.hasTag(tag) && !peerStates.hasTag(from, tag);
     for (const state of ["looking", "observing"] as const) if (enters(state)) entered(state);
     if (enters("looking")) zab.looks();
+    // A damaged server leaves its files alone, so they may have writes of an earlier process that are not synced.
+    if (enters("looking") && !peer.context.damaged) claims.settled();
     if (enters("looking.readOnly")) zab.shows(latest.establishedEpoch, this.#tree);
     if (event === "LEADER_CONNECTED" && peer.matches("following"))
       this.#watchLeader(server.member.roles.learner!.connection.link);

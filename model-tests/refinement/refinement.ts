@@ -107,10 +107,10 @@ export class Refinement {
     if (files.history !== EMPTY) zab.assumeCommitted(files.history);
     disk.changed = (area, name) => {
       if (this.#isStopped) return;
-      const hasNewSnapshot = files.read(area, name);
+      const cause = files.read(area, name);
       if (name === "currentEpoch" && files.currentEpoch === NO_EPOCH) files.readAnew({ withEpochs: false });
       if (machine.isExempt) zab.assumeDisk(files);
-      else zab.diskChanged(files, hasNewSnapshot);
+      else zab.diskChanged(files, cause);
     };
     return machine;
   }

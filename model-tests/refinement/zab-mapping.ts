@@ -17,6 +17,9 @@ export interface Durable {
   readonly history: number;
 }
 
+/** The kind of file that has changed. */
+export type Cause = "snapshot" | "other";
+
 /** The checksum of a txn that no leader has proposed. */
 const UNKNOWN = -1;
 
@@ -40,12 +43,12 @@ export class ZabMapping {
 
   // --- The disk
 
-  diskChanged({ acceptedEpoch, currentEpoch, history: h }: Durable, hasNewSnapshot: boolean): void {
+  diskChanged({ acceptedEpoch, currentEpoch, history: h }: Durable, cause: Cause): void {
     const [actor, s] = [this.#actor, this.#s];
     if (acceptedEpoch !== actor.get(zab.acceptedEpoch, s)) actor.take("acceptEpoch", { s, e: acceptedEpoch });
     if (!actor.is(zab.intact, s)) actor.attempt("loseHistory", { s, h });
     else if (currentEpoch === NO_EPOCH) actor.take("loseHistory", { s, h });
-    else this.#historyChanged(h, hasNewSnapshot);
+    else this.#historyChanged(h, cause);
     if (currentEpoch === NO_EPOCH || (actor.is(zab.intact, s) && currentEpoch === actor.get(zab.currentEpoch, s)))
       return;
     const args = { s, e: currentEpoch };
@@ -53,12 +56,12 @@ export class ZabMapping {
     actor.take(catchesUp ? "catchUpEpoch" : "enterEpoch", args);
   }
 
-  #historyChanged(h: number, hasNewSnapshot: boolean): void {
+  #historyChanged(h: number, cause: Cause): void {
     const [actor, s] = [this.#actor, this.#s];
     const before = actor.get(zab.history, s);
     const e = actor.get(zab.acceptedEpoch, s);
     if (h === before) return;
-    if (hasNewSnapshot) return actor.take("installSnapshot", { s, e, h });
+    if (cause === "snapshot" && !this.#histories.isPrefix(h, before)) return actor.take("installSnapshot", { s, e, h });
     if (!this.#histories.isPrefix(before, h)) return actor.take("truncate", { s, e, h });
     // A leader that makes way for a later epoch may store that before its last txns.
     const from = actor.is(zab.synchronizing, s, e) ? e : actor.get(zab.currentEpoch, s);

@@ -1,9 +1,6 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { copyBuildWith } from "../mutants/edited-build.ts";
+import { describe, expect, test } from "vitest";
+import { withEditedBuild } from "../mutants/edited-build.ts";
 import * as runs from "./hostile-disks.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
@@ -43,12 +40,10 @@ test.for([
     after: "false",
   },
 ] as const)("generated checks fail if $rule", { timeout: 300_000 }, async (mutant) => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-mutant-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  for (const name of ["node_modules", "package.json"]) symlinkSync(inCheckout(name), join(directory, name));
-  copyBuildWith(mutant, join(directory, "build"), ["spec", "src", "model-tests"]);
-  const load = (path: string) => import(join(directory, `build/model-tests/${path}.js`));
-  const edited = { ...(await load("simulator/hostile-disks")), ...(await load("models/storage-search")) };
+  const edited = await withEditedBuild(mutant, async (build) => {
+    const load = (path: string) => import(join(build, `model-tests/${path}.js`));
+    return { ...(await load("simulator/hostile-disks")), ...(await load("models/storage-search")) };
+  });
   const campaign = async () => {
     for (let seed = 1; seed <= 100; seed++) await edited[mutant.run](seed);
   };

@@ -1,9 +1,11 @@
 /** Synchronization in difficult conditions: large trees, slow links, and logs with gaps. */
 import { expect, test } from "vitest";
+import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
 import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
+import { before } from "../refinement/intercept.ts";
 import { World } from "./world.ts";
 
 const serving = (world: World, servers: readonly SimServer[], withinMs = 30_000) =>
@@ -307,4 +309,52 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   expect(database.exact).toBe(false);
   expect(await serving(world, world.servers)).toBe(true);
   expect(database.exact).toBe(true);
+});
+
+// A TRUNC removes the whole snapshot, and with it committed txns. The server's currentEpoch would still win an election.
+test.for([
+  { sender: "Zoetrope", isRepaired: false },
+  { sender: "Apache", isRepaired: true },
+])("a snapshot with a txn that the next leader lacks loses nothing ($sender leads)", async ({ sender, isRepaired }) => {
+  const world = new World({ seed: 1, servers: 5, config: "preAllocSize=4" });
+  const [s1, s2, s3, s4, s5] = world.servers as [SimServer, SimServer, SimServer, SimServer, SimServer];
+  const start = (...servers: SimServer[]) => servers.map((server) => server.start());
+  const crash = (...servers: SimServer[]) => servers.map((server) => server.crash(true));
+  const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
+    expect(await world.until(() => states.some((state) => server!.member.peer.matches(state)), 5000)).toBe(true);
+  start(s2, s3, s4, s5);
+  const zk = world.client({ servers: "s5:2181" });
+  await reaches(s5, "leading.broadcast");
+  await world.get(zk.create("/kept", null));
+  await world.run(50);
+  crash(s2, s3, s4);
+  void zk.create("/lone", null).catch(() => {});
+  await world.run(10);
+  crash(s5);
+
+  start(s5, s2, s1);
+  await reaches(s5, "leading.synchronization");
+  crash(s2);
+  await reaches(s1, "following.synchronization.awaitingUpToDate");
+  crash(s5, s1);
+
+  start(s2, s3, s4);
+  await reaches(s4, "leading.synchronization");
+  crash(s2, s3);
+  if (sender === "Apache")
+    before(s4.server!.member.leaderRole!, "epochAcked", (handler) => Object.assign(handler, { identity: undefined }));
+  start(s1);
+  await reaches(s1, "looking");
+  const { chart } = s1.server!.member.election!;
+  chart.send({ type: "APPOINTED", vote: s4.server!.member.election!.chart.context.proposal });
+  s1.input({ type: "TURN_ENDED" });
+  await reaches(s1, "looking", "following.synchronization.awaitingUpToDate");
+  expect(s1.server!.storage.damage !== null).toBe(isRepaired);
+  crash(s4, s1);
+
+  start(s1, s2, s3);
+  await serving(world, [s1, s2, s3], 5000);
+  expect(
+    [s1, s2, s3].map(({ server, exit }) => exit?.reason ?? server!.database.tree.get("/kept") !== undefined),
+  ).toEqual([true, true, true]);
 });

@@ -24,6 +24,8 @@ export interface LearnerHandlerContext extends LearnerHandlerInput {
   readonly kind: LearnerKind;
   readonly epoch: Epoch | null;
   readonly learnerZxid: Zxid;
+  /** What the learner had accepted when it connected. */
+  readonly learnersEpoch: Epoch;
 }
 
 export type LearnerHandlerEvent =
@@ -103,14 +105,22 @@ const life = handlerSetup.createStateConfig({
         FOLLOWERINFO: {
           target: "awaitingEpoch",
           actions: [
-            assign({ sid: ({ event }) => event.sid, kind: "participant" }),
+            assign({
+              sid: ({ event }) => event.sid,
+              learnersEpoch: ({ event }) => event.acceptedEpoch,
+              kind: "participant",
+            }),
             { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
           ],
         },
         OBSERVERINFO: {
           target: "awaitingEpoch",
           actions: [
-            assign({ sid: ({ event }) => event.sid, kind: "observer" }),
+            assign({
+              sid: ({ event }) => event.sid,
+              learnersEpoch: ({ event }) => event.acceptedEpoch,
+              kind: "observer",
+            }),
             { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
           ],
         },
@@ -228,7 +238,14 @@ const life = handlerSetup.createStateConfig({
 
 export const learnerHandlerMachine = handlerSetup.createMachine({
   id: "learner-handler",
-  context: ({ input }) => ({ ...input, sid: null, kind: "participant", epoch: null, learnerZxid: 0 as Zxid }),
+  context: ({ input }) => ({
+    ...input,
+    sid: null,
+    kind: "participant",
+    epoch: null,
+    learnerZxid: 0 as Zxid,
+    learnersEpoch: 0 as Epoch,
+  }),
   ...life,
 });
 

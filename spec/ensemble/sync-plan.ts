@@ -5,7 +5,7 @@
  * `p` is the learner's last zxid. The window contains the leader's recent committed txns, all of which are also in its
  * tree.
  */
-import { counterOf, type Zxid } from "../vocabulary.ts";
+import { counterOf, type Epoch, epochOf, type Zxid } from "../vocabulary.ts";
 
 export type SyncPlan =
   /** The learner has a prefix of our history: send the txns after `after`, up to `upTo`. */
@@ -23,6 +23,11 @@ export interface SyncHistory {
   readonly committed: readonly Zxid[];
   /** Whether txns older than the window may be read from the txn log. */
   readonly logUsable: boolean;
+  /**
+   * From the learner's FOLLOWERINFO. It is left out for Apache's learners, which must get a TRUNC: after a SNAP they keep
+   * their later txns in the log.
+   */
+  readonly learnersEpoch?: Epoch | undefined;
 }
 
 /**
@@ -31,14 +36,16 @@ export interface SyncHistory {
 const isEpochStart = (zxid: Zxid): boolean => zxid > 0 && counterOf(zxid) === 0;
 
 export function planSync(p: Zxid, history: SyncHistory): SyncPlan {
-  const { lastProcessed, committed, logUsable } = history;
+  const { lastProcessed, committed, logUsable, learnersEpoch = 0 } = history;
   const upTo = lastProcessed;
   if (p === lastProcessed) return { kind: "DIFF", after: p, upTo };
   const min = committed[0] ?? lastProcessed;
   const max = committed[committed.length - 1] ?? lastProcessed;
   if (p > max) {
+    // A later leader that failed may have sent `p` in a snapshot. A TRUNC would remove the committed txns in that too.
+    const mayBeInSnapshot = learnersEpoch > epochOf(p);
     // The start of an epoch has no txn of its own, and the txn before it is unknown here.
-    return isEpochStart(p) ? { kind: "SNAP", upTo } : { kind: "TRUNC", to: max, upTo };
+    return mayBeInSnapshot || isEpochStart(p) ? { kind: "SNAP", upTo } : { kind: "TRUNC", to: max, upTo };
   }
   if (p >= min) return planWithin(p, committed, upTo);
   return logUsable ? { kind: "LOG", after: p, upTo } : { kind: "SNAP", upTo };

@@ -205,6 +205,11 @@ export const logTooShort = ({ lastZxid, committed }: Extract<RecoveryEvent, { ty
   return because("LOG_TOO_SHORT", "log", message);
 };
 
+export const snapshotNotCut = ({ truncateTo }: RecoveryContext): StorageFailure => {
+  const message = `The leader wants the history cut after ${formatZxid(truncateTo ?? NO_ZXID)}, but the txns up to there are only in a later snapshot.`;
+  return because("TRUNC_INTO_SNAPSHOT", "snap", message);
+};
+
 export const treeDiffers = (zxid: Zxid): StorageFailure => {
   const message = `After txn ${formatZxid(zxid)}, the digest of this server's tree differs from that of a quorum.`;
   return because("TREE_DIFFERS", "snap", message);
@@ -248,6 +253,10 @@ export const recoverySetup = setup({
     unreadableFile: ({ context, event }) =>
       context.mayRepair && event.type === "DISK_FAILED" && event.failure.code === "EIO",
     logTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
+    cutsTooMuch: ({ context, event }) =>
+      event.type === "REPLAYED" &&
+      event.lastZxid < (context.truncateTo ?? NO_ZXID) &&
+      event.cuts.some(({ kind }) => kind === "removeSnapshot"),
     damaged: ({ context }) => context.damage !== null,
     unfinishedRepair: ({ context }) => context.damage === null && context.origin === "repair",
     /** A server that does not know its promises could help a deposed leader to commit. */

@@ -27,6 +27,7 @@ import {
   logWithoutSnapshot,
   noSnapshot,
   recoverySetup,
+  snapshotNotCut,
   UNFINISHED_REPAIR,
 } from "./recovery-setup.ts";
 
@@ -179,6 +180,12 @@ export const recoveryMachine = recoverySetup.createMachine({
                 guard: "logTooShort",
                 target: "doubting",
                 actions: assign({ damage: ({ event }) => logTooShort(event) }),
+              },
+              {
+                description: "Only Apache's leader asks for that. With less than it had, the server must not vote.",
+                guard: "cutsTooMuch",
+                target: "doubting",
+                actions: assign({ damage: ({ context }) => snapshotNotCut(context) }),
               },
               {
                 guard: "keepsEpochs",

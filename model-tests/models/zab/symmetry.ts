@@ -23,6 +23,7 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
         ((to[id - 1] as number) + 1) as ServerId,
   );
   const servers = permutations.map((): number[] => []);
+  const abstractStates = permutations.map((): number[] => []);
   const signatures: number[] = [];
   const serverPool = world.servers.machine.snapshots;
 
@@ -55,6 +56,10 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
             into[at.pair(to[learner] as number, to[leader] as number)] = words[at.pair(learner, leader)] as number;
       into[at.ghost] = words[at.ghost] as number;
       into[at.budget] = words[at.budget] as number;
+      if (world.abstract === null) return;
+      const [known, id] = [abstractStates[permutation]!, words[at.width]!];
+      known[id] ??= world.abstract.renamed(id, renames[permutation]!);
+      into[at.width] = known[id];
     },
     candidates: (words: Words) => {
       let key = 0;

@@ -9,6 +9,7 @@ import { InternPool } from "../../checker/intern-pool.ts";
 import type { LocalMachine } from "../../checker/local-machine.ts";
 import type { Words } from "../../checker/model.ts";
 import type { AbstractStates } from "./abstract.ts";
+import type { AbstractSteps } from "./abstract-steps.ts";
 import { ghostMachine } from "./ghost.ts";
 import type { ZabBounds, ZabLayout } from "./layout.ts";
 import {
@@ -125,6 +126,8 @@ export class ZabWorld {
   readonly quorum: QuorumConfig;
   readonly charts: Charts;
   readonly width: number;
+  /** If this is set, the word after the ensemble's is a state of spec/proof. */
+  abstract: AbstractSteps | null = null;
   readonly #at: ZabLayout;
   readonly #elections: ElectionPort;
   readonly #serverInfos: ServerInfo[] = [];
@@ -189,6 +192,8 @@ export class ZabWorld {
   step(words: Words, server: number, event: number): number {
     const { machine } = this.servers;
     const transition = machine.step(words[server] as number, event);
+    const { width } = this.#at;
+    if (this.abstract !== null) words[width] = this.abstract.step(words[width]!, words[server]!, event);
     words[server] = machine.next(transition);
     const compiled = this.#compiled[transition] ?? this.#compile(transition);
     const { links, ghosts } = compiled;
@@ -229,7 +234,7 @@ export class ZabWorld {
           const packet = this.linkInfo(words[pair] as number).toLearner;
           if (packet === -1 || !quiet.isQuiet(words[learner] as number, packet)) break;
           this.stepLink(words, pair, this.linkEvents.takenDown);
-          words[learner] = this.servers.machine.next(this.servers.machine.step(words[learner] as number, packet));
+          this.step(words, learner, packet);
         }
         if (this.linkInfo(words[pair] as number).callsLeader)
           for (const slot of SLOTS) this.#attendQuietly(words, learner, leader, slot, quiet);

@@ -58,7 +58,7 @@ const TWO_EPOCHS_COMMIT = "two epochs commit";
 /** `beyond`: goals that are not reachable within these bounds. */
 function check(name: string, length: Check["length"], bounds: ZabBounds, beyond: readonly string[] = []): Check {
   const properties = { ...ALL_PROPERTIES, sometimes: ZAB_GOALS.filter((goal) => !beyond.includes(goal.name)) };
-  const load = async () => zabModel({ bounds, properties });
+  const load = async () => zabModel({ bounds, properties, refines: true });
   return { name, bounds: boundsText(bounds), length, symmetry: true, load };
 }
 
@@ -77,7 +77,7 @@ export const REPAIR_PROPERTIES: ZabProperties = {
 
 function repairCheck(name: string, length: Check["length"], bounds: ZabBounds, properties = REPAIR_PROPERTIES): Check {
   const parts: ZabParts = { ...PRODUCTION, Disk: AutoCreatingDisk };
-  return { ...check(name, length, bounds), load: async () => zabModel({ bounds, parts, properties }) };
+  return { ...check(name, length, bounds), load: async () => zabModel({ bounds, parts, properties, refines: true }) };
 }
 
 export const ZAB_CHECKS: readonly Check[] = [

@@ -2,10 +2,12 @@
 
 import { ZAB_GOALS, ZAB_INVARIANTS, ZAB_STEP_INVARIANTS } from "../../../spec/invariants/zab.invariants.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
-import type { EmitInitial, EmitSuccessor, Model, Words } from "../../checker/model.ts";
+import { always, type EmitInitial, type EmitSuccessor, type Model, type Words } from "../../checker/model.ts";
+import { REFINEMENT } from "../../refinement/actor.ts";
 import { type ZabProperties, ZabState } from "./abstract.ts";
+import { AbstractSteps } from "./abstract-steps.ts";
 import { Ensemble } from "./ensemble.ts";
-import { isFault, kindOfAction, ORACLE_KINDS, type ZabBounds } from "./layout.ts";
+import { isFault, kindOfAction, ORACLE_KINDS, type ZabBounds, ZabLayout } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
 import { PRODUCTION, type ZabParts } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
@@ -20,6 +22,8 @@ export interface ZabModelOptions {
    * Default false.
    */
   readonly everyTake?: boolean;
+  /** Whether each step must be one of spec/proof. That needs a start without txns, and no emptied disk. Default false. */
+  readonly refines?: boolean;
 }
 
 export const ALL_PROPERTIES: ZabProperties = {
@@ -33,22 +37,29 @@ export function zabModel({
   parts = PRODUCTION,
   properties = ALL_PROPERTIES,
   everyTake = false,
+  refines = false,
 }: ZabModelOptions): Model<ZabState> {
-  const ensemble = new Ensemble({ bounds, parts, properties, everyTake, elections: new Oracle(bounds) });
+  const width = new ZabLayout(bounds.servers).width + Number(refines);
+  const ensemble = new Ensemble({ bounds, parts, properties, everyTake, width, elections: new Oracle(bounds) });
   const { at, world, states, actions } = ensemble;
-  const scratch = new Int32Array(at.width);
+  const scratch = new Int32Array(width);
+  const abstract = refines ? new AbstractSteps(world.servers) : null;
+  world.abstract = abstract;
+  const wrongStep = ({ words }: ZabState): string | null => abstract?.failure(words[at.width]!) ?? null;
+  const refinement = refines ? [always<ZabState>(REFINEMENT, (state) => wrongStep(state) === null)] : [];
 
   return {
     name: "zab",
-    width: at.width,
+    width,
     initial: (emit: EmitInitial): void => {
       ensemble.start(scratch);
+      if (abstract !== null) scratch[at.width] = abstract.initial;
       ensemble.bringUp(scratch);
       emit(scratch);
     },
     successors: (words: Words, emit: EmitSuccessor) => actions.successors(words, emit),
     decode: (words, reuse) => ensemble.read(words, reuse ?? new ZabState(states, at.servers)),
-    properties: states.properties,
+    properties: { ...states.properties, always: [...refinement, ...states.properties.always] },
     symmetry: zabSymmetry(world, at, bounds.membership),
     actionKinds: ORACLE_KINDS,
     kindOf: kindOfAction,
@@ -57,7 +68,7 @@ export function zabModel({
       const { peer, handler, reconfig } = world.charts;
       return coverageOf([peer.coverage, handler.coverage, ...(bounds.membership ? [reconfig.coverage] : [])]);
     },
-    storyboard: zabStoryboard(world, at),
+    storyboard: { ...zabStoryboard(world, at), history: (state) => [wrongStep(state) ?? []].flat() },
   };
 }
 

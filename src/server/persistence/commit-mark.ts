@@ -6,7 +6,7 @@
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { type Job, remove, wait } from "./job.ts";
+import { failureOf, type Job, remove, wait, write } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
@@ -18,6 +18,12 @@ const EVERY_MS = 10;
 /** A standalone server only needs the mark to tell damage from a torn write. */
 const ALONE_EVERY_MS = 200;
 const SAVED_MS = 5000;
+
+/** NO_ZXID if the file is incomplete. */
+export function markIn(bytes: Buffer): Zxid {
+  const [, text] = /^([0-9a-f]{16}) \1\n$/.exec(bytes.toString("latin1")) ?? [];
+  return text === undefined ? NO_ZXID : (Number.parseInt(text, 16) as Zxid);
+}
 
 export class CommitMark {
   readonly #disk: DiskClient;
@@ -55,6 +61,11 @@ export class CommitMark {
     });
   }
 
+  /** The mark may be the only sign of damage, which a power failure must not erase once it has been seen. */
+  *sync(): Job {
+    if (this.zxid !== NO_ZXID) yield* failureOf(write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true }));
+  }
+
   /** The file is set aside or removed. */
   forget(): void {
     this.#read = NO_ZXID;
@@ -73,8 +84,7 @@ export class CommitMark {
     const bytes = yield* wait<Buffer>((resume) =>
       this.#disk.read("snap", COMMIT_MARK_FILE, 0, BYTES, (_, found) => resume(null, found)),
     );
-    const [, text] = /^([0-9a-f]{16}) \1\n$/.exec(bytes.toString("latin1")) ?? [];
-    this.#read = text === undefined ? NO_ZXID : (Number.parseInt(text, 16) as Zxid);
+    this.#read = markIn(bytes);
     return this.zxid;
   }
 }

@@ -313,8 +313,11 @@ export class Recovery {
 
   /** A standalone server ignores the epochs from an earlier ensemble, but not the note beside them. */
   *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
-    const { epochs, config, recovered } = this.#options;
-    if (end.damage !== null) this.#tellDamage(end.damage);
+    const { epochs, config, mark, recovered } = this.#options;
+    if (end.damage !== null) {
+      yield* mark.sync();
+      this.#tellDamage(end.damage);
+    }
     if (config.epochFiles) return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
     yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
     recovered(end, epochs.note, null);

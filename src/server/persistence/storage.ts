@@ -29,7 +29,7 @@ import { DiskClient } from "./disk-client.ts";
 import { writeEpochEnds } from "./epoch-ends.ts";
 import { EpochFiles } from "./epoch-files.ts";
 import { type Job, run, type StorageError, until } from "./job.ts";
-import { cutLogAfter } from "./log/log-cut.ts";
+import { cutLogAfter, removeSnapshotsAfter } from "./log/log-cut.ts";
 import { RECORD_OVERHEAD_BYTES } from "./log/log-format.ts";
 import { type LogReaderOptions, readLog } from "./log/log-reader.ts";
 import { LogWriter } from "./log/log-writer.ts";
@@ -553,7 +553,16 @@ export class Storage {
       if (config.epochFiles) writeEpochEnds(this.disk, zxid, database.lineage.epochEnds);
       this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
     };
-    this.#jobs.set("snapshot", run(job, ended, reason === "sync" ? this.#failed : this.#snapshotFailed));
+    this.#jobs.set(
+      "snapshot",
+      reason === "sync" ? run(this.#asNewest(job), ended, this.#failed) : run(job, ended, this.#snapshotFailed),
+    );
+  }
+
+  *#asNewest(snapshot: Job<Zxid | null>): Job<Zxid | null> {
+    const zxid = yield* snapshot;
+    if (zxid !== null) yield* removeSnapshotsAfter(this.disk, zxid);
+    return zxid;
   }
 
   #startScrub(job: Job<StorageEvent>): void {

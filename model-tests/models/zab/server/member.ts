@@ -375,6 +375,8 @@ export class Member {
         },
       });
     }
+    // As the learners of a new ensemble introduce themselves.
+    for (const { from, slot } of leader?.learners ?? []) roles.leader!.handler(socketOf(from, slot))!.identity = null;
     if (learner === null) return;
     const { history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;

@@ -135,12 +135,11 @@ export class ModelDisk {
     if (snapshot.cutting) {
       this.#set({
         log: log.filter(([zxid]) => zxid <= last),
-        snapshots: snapshots.filter((older) => lastZxid(older) <= last),
         snapshot: { ...snapshot, cutting: false },
       });
       return null;
     }
-    const others = snapshots.filter((older) => lastZxid(older) !== last);
+    const others = snapshots.filter((older) => lastZxid(older) < last);
     this.#set({ snapshots: [...others, snapshot.tree], snapshot: null });
     return last;
   }

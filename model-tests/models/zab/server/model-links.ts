@@ -1,6 +1,7 @@
 /** The two ends of a link between servers (PacketLink in src/server/replication); packets are plain values of the model. */
 
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import type { PacketLink } from "../../../../src/server/replication/packet-link.ts";
 import type { StoredCharts } from "./chart-slot.ts";
@@ -131,7 +132,11 @@ function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
     case PacketType.LEADERINFO:
       return { type: "LEADERINFO", epoch: epochOf(zxid) };
     case PacketType.NEWLEADER:
-      return { type: "NEWLEADER", epoch: epochOf(zxid), configuration: String(data ?? "") };
+      return {
+        type: "NEWLEADER",
+        epoch: epochOf(zxid),
+        configuration: String(data ?? "").replace(identityLine(null), ""),
+      };
     case PacketType.UPTODATE:
       return { type: "UPTODATE" };
     default:

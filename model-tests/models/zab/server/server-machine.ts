@@ -114,7 +114,7 @@ function renumbered(state: ServerState, from: ServerId): ServerState {
 /** Removes data that no later step reads, and sorts sets, so that equivalent states compare as equal:
  * - the servers that joined and acknowledged are only needed while waiting for a quorum of them;
  * - how far a learner has acknowledged matters only beyond the committed txns;
- * - a learner's last zxid is only needed when its history is sent, and its acks before UPTODATE only until it is
+ * - a learner's last zxid and epoch are only needed until its history is sent, and its acks before UPTODATE only until it is
  *   synchronized.
  */
 function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): ServerState {
@@ -152,10 +152,13 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
   const state = learner.chart.value as LearnerHandlerStateName;
   const waiting = state === "awaitingSynchronization";
   const streaming = state === "streaming";
-  const context = learner.chart.context as { readonly learnerZxid: number };
+  const context = learner.chart.context as { readonly learnerZxid: number; readonly learnersEpoch: number };
+  const learnersEpoch = state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnersEpoch : 0;
   return {
     ...learner,
-    chart: waiting ? learner.chart : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID } },
+    chart: waiting
+      ? learner.chart
+      : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID, learnersEpoch } },
     highestAck: streaming ? NO_ZXID : learner.highestAck,
   };
 }

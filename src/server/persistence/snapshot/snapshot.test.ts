@@ -301,7 +301,7 @@ describe("after a leader's SNAP", () => {
       for (let taken = 0; taken < steps && !over; taken++) over = !server.disk.step();
       const again = server.restarted();
       expect([steps, again.failure]).toEqual([steps, undefined]);
-      const replaced = again.names("snap").includes("snapshot.5");
+      const replaced = again.names("snap").includes("snapshot.5") && again.lastZxid === 5;
       expect(again.treeState).toBe(replaced ? server.treeState : treeAfter(created(1, again.lastZxid!)));
     }
   });

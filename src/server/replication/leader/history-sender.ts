@@ -4,7 +4,7 @@
  * in the same step, so no txn can be committed in between (ZOOKEEPER-3104, -3589). Source: LearnerHandler.syncFollower,
  * queueCommittedProposals.
  */
-import { planSync, planWithin, type SyncPlan } from "../../../../spec/ensemble/sync-plan.ts";
+import { planSync, planWithin, type SyncHistory, type SyncPlan } from "../../../../spec/ensemble/sync-plan.ts";
 import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { CommittedLog } from "../committed-log.ts";
@@ -32,6 +32,7 @@ export interface HistorySenderOptions {
   lastProcessed(): Zxid;
   /** Set if the ensemble is known to have none of the learner's txns after this one. */
   readonly lastShared?: Zxid | undefined;
+  readonly learnersEpoch?: SyncHistory["learnersEpoch"];
   /**
    * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if it is not usable.
    * Entries are sent to the learner as committed, so none may be returned before the whole range is known to be
@@ -76,11 +77,12 @@ export class HistorySender {
   }
 
   protected plan(learnerZxid: Zxid): SyncPlan {
-    const { committedLog } = this.#options;
+    const { committedLog, learnersEpoch } = this.#options;
     return planSync(learnerZxid, {
       lastProcessed: this.#options.lastProcessed(),
       committed: committedLog.zxids(),
       logUsable: learnerZxid > 0,
+      learnersEpoch,
     });
   }
 

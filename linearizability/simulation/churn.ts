@@ -1,0 +1,214 @@
+/**
+ * Runs that the refinement check alone judges. They need not end well, so their faults can be denser than those of a
+ * schedule: most leaders fail before they are established, any server is made leader, and sessions are short.
+ */
+import { Refinement } from "../../model-tests/refinement/refinement.ts";
+import { World } from "../../model-tests/simulator/world.ts";
+import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
+import type { ZooKeeper } from "../../src/client/zookeeper.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { Random } from "../../src/testing/random.ts";
+import { noticedDamage } from "../nemeses/damage.ts";
+import { STATES } from "./schedule.ts";
+import { filesOn } from "./simulated-machine.ts";
+
+const SESSION_MS = 300;
+const SETTINGS = {
+  preAllocSize: [4],
+  commitLogCount: [1, 3, 500],
+  snapCount: [10, 1000],
+  "zoetrope.suspectAfter": [0, 0, 0, 150],
+};
+
+/** Each run has a pace and its own faults (swarm testing). Sessions and leases run out only under a leader that lasts. */
+const PACES = [
+  { longestMs: 20, rounds: 100, always: /power/, sometimes: /./ },
+  { longestMs: 100, rounds: 80, always: /power|wrong/, sometimes: /./ },
+  { longestMs: 100, rounds: 80, always: /txn|broken/, sometimes: /./ },
+  { longestMs: 1.5 * SESSION_MS, rounds: 30, always: /pause|silent/, sometimes: /link|isolation|transfer/ },
+];
+
+/** A fault often waits until a server enters one of these. */
+const AIMS = STATES.filter((state) => /^peer: (lead|follow|repair)/.test(state) && !/connecting|retrying/.test(state));
+
+/** Hits the server, or something near it, for a time. */
+type Fault = (run: Churn, server: SimServer, forMs: number) => unknown;
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  "power failure": (run, server, forMs) => run.crash(server, true, forMs),
+  "power failure after a txn that nobody gets": (run, server, forMs) => {
+    for (const other of run.world.servers) run.world.network.reset(server.name, other.name);
+    propose(server);
+    run.world.clock.after(2, () => run.crash(server, true, forMs));
+  },
+  "power failure of several": (run, server, forMs) => {
+    for (const other of run.world.servers)
+      if (other === server || run.random.chance(0.7)) run.crash(other, true, forMs * run.random.next());
+  },
+  kill: (run, server, forMs) => run.crash(server, false, forMs),
+  damage: (run, _, forMs) => {
+    const server = run.random.pick(run.fragile);
+    if (run.random.chance(0.7)) run.crash(server, false, forMs);
+    run.tell(`${server.name}: ${noticedDamage(filesOn(server.disk), run.random, server.running)}`);
+  },
+  pause: ({ world }, server, forMs) => {
+    server.pause();
+    world.clock.after(forMs, () => server.resume());
+  },
+  "stalled disk": ({ world }, server, forMs) => {
+    server.isDiskStalled = true;
+    world.clock.after(forMs, () => {
+      server.isDiskStalled = false;
+    });
+  },
+  "broken links": ({ world, random }, { name }) =>
+    world.servers.map((other) => random.chance(0.7) && world.network.reset(name, other.name)),
+  "stalled link": ({ world, random }, { name }, forMs) =>
+    world.network.stall(name, random.pick(world.servers).name, forMs),
+  isolation: ({ world }, { name }, forMs) => world.servers.map((other) => world.network.stall(name, other.name, forMs)),
+  "silent client": ({ world }, { id }, forMs) =>
+    world.servers.map(({ name }) => world.network.stall(`c${id}`, name, forMs)),
+  transfer: ({ world }, { id }) => world.leader()?.input({ type: "TRANSFER_ORDERED", successor: id as ServerId }),
+  "wrong leader": (run, server, forMs) => {
+    run.favourite = server;
+    run.world.clock.after(forMs, () => {
+      run.favourite = null;
+    });
+  },
+};
+
+/** A leader makes a txn that changes nothing. Clients would often be too late for it. */
+function propose(machine: SimServer): void {
+  const request = { sessionId: 0n as SessionId, cxid: 1, op: OpCode.error, body: Buffer.alloc(0), authInfo: [] };
+  machine.server?.member.primary?.submit({ ...request, owner: machine.id as ServerId });
+  machine.input({ type: "TURN_ENDED" });
+}
+
+/** @returns the first wrong step; null if there is none */
+export function churn(seed: number, tell: (line: string) => void = () => {}): Promise<string | null> {
+  return new Churn(seed, tell).play();
+}
+
+class Churn {
+  readonly world: World;
+  readonly random: Random;
+  /** A minority, so that the run goes on. */
+  readonly fragile: readonly SimServer[];
+  /** Every server that looks for a leader is told to take this one. */
+  favourite: SimServer | null = null;
+  readonly tell: (line: string) => void;
+  readonly #refinement: Refinement;
+  readonly #prefersSnapshots: boolean;
+  readonly #clients = new Map<SimServer, ZooKeeper>();
+  /** By state: a server that has entered it in this round. */
+  readonly #entered = new Map<string, SimServer>();
+  #failure: string | null = null;
+
+  constructor(seed: number, tell: (line: string) => void) {
+    const random = Random.of(seed, "churn");
+    const config = Object.entries(SETTINGS).map(([key, values]) => `${key}=${random.pick<unknown>(values)}`);
+    const world = new World({
+      ...{ seed, servers: random.pick([3, 3, 5]), config: config.join("\n") },
+      ...{ tickTimeMs: 50, initLimit: 2, syncLimit: random.pick([2, 12]) },
+      disk: { minDelayMs: 0.1, maxDelayMs: random.pick([0.3, 2]) },
+      observed: ({ server }, { type }) => {
+        const election = server?.member.election?.chart;
+        if (this.favourite === null || type === "TURN_ENDED" || !election?.matches("looking")) return;
+        // A server without a history never takes itself.
+        if (this.favourite.server === server && election.context.initialVote.zxid < 0) return;
+        election.send({
+          type: "APPOINTED",
+          vote: { ...election.context.proposal, leader: this.favourite.id as ServerId },
+        });
+      },
+    });
+    this.world = world;
+    this.random = random;
+    this.fragile = random.shuffled(world.servers).slice(0, world.servers.length >> 1);
+    this.tell = (line) => tell(`${world.clock.nowMs.toFixed(2).padStart(9)} ms  ${line}`);
+    this.#prefersSnapshots = random.chance(0.5);
+    this.#refinement = new Refinement({
+      voters: world.servers.map(({ id }) => id),
+      nowMs: () => world.clock.nowMs,
+      failed: (detail) => {
+        this.#failure = detail;
+      },
+    });
+  }
+
+  async play(): Promise<string | null> {
+    const { world, random } = this;
+    const { longestMs, rounds, always, sometimes } = random.pick(PACES);
+    const faults = Object.keys(FAULTS).filter(
+      (name) => always.test(name) || (sometimes.test(name) && random.chance(0.35)),
+    );
+    for (const server of world.servers) this.#start(server);
+    for (let round = 0; round < rounds && this.#failure === null; round++) {
+      const aims = random.shuffled(AIMS).slice(0, random.int(0, 3));
+      const aimed = () => aims.map((state) => this.#entered.get(state)).find(Boolean);
+      this.#entered.clear();
+      await this.#until(() => this.#entered.size > 0 && aimed() !== undefined, random.next() * longestMs);
+      for (const server of world.serving()) if (random.chance(0.6)) this.#request(server);
+      await this.#until(() => false, random.pick([0, 1, 3]) * random.next());
+      const server = aimed() ?? (random.chance(0.5) ? world.leader() : undefined) ?? random.pick(world.servers);
+      const [fault, forMs] = [random.pick(faults), random.pick([0, 0.2, 1, 3]) * longestMs * random.next()];
+      this.tell(`>>> ${fault} at ${server.name} for ${forMs.toFixed(1)} ms`);
+      FAULTS[fault]!(this, server, forMs);
+    }
+    return this.#failure;
+  }
+
+  crash(server: SimServer, losesPower: boolean, forMs: number): void {
+    if (!server.running) return;
+    if (!losesPower) server.disk.interrupt();
+    server.crash(losesPower);
+    this.world.clock.after(forMs, () => this.#start(server));
+  }
+
+  /** A server may throw after its first wrong step, which says more. */
+  async #until(condition: () => boolean, withinMs: number): Promise<void> {
+    await this.world
+      .until(() => this.#failure !== null || condition(), withinMs)
+      .catch((error: Error) => {
+        this.#failure ??= String(error.stack);
+      });
+    const stopped = this.world.servers.find(({ exit }) => exit !== null);
+    if (stopped !== undefined) this.#failure ??= `${stopped.name} has stopped: ${stopped.exit?.reason}`;
+  }
+
+  #start(machine: SimServer): void {
+    if (machine.running) return;
+    machine.start();
+    const server = machine.server!;
+    if (this.#prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+    let last = "";
+    server.trace.watchers.add((chart, state, _, event) => {
+      if (chart !== "peer" || state === last) return;
+      last = state;
+      this.#entered.set(`${chart}: ${state}`, machine);
+      this.tell(`${machine.name}: ${state} after ${JSON.stringify(event)}`);
+    });
+    this.#refinement.watch(server, machine.disk);
+  }
+
+  /** Each server has a client that tries it first, owns an ephemeral node, and watches what the others write. */
+  #request(server: SimServer): void {
+    const { world, random } = this;
+    propose(server);
+    const calls: Promise<unknown>[] = [];
+    let zk = this.#clients.get(server);
+    if (zk === undefined || zk.state === "expired") {
+      zk = world.client({
+        name: `c${server.id}`,
+        timeoutMs: SESSION_MS,
+        servers: `${server.name}:2181,${world.connectString}`,
+      });
+      this.#clients.set(server, zk);
+      calls.push(zk.create("/owner", null, { ephemeral: true, sequential: true }));
+    }
+    calls.push(zk.exists("/", () => {}));
+    for (let writes = random.int(0, 3); writes > 0; writes--) calls.push(zk.setData("/", "x"));
+    void Promise.allSettled(calls);
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * The refinement check in a model of Zab. The state of spec/proof is one more word of the model's state, and each step of a
+ * server advances it through the same mapping as in the simulator. So every path within the bounds is checked.
+ */
+import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
+import { peerStates } from "../../../spec/peer/peer.machine.ts";
+import type { PeerContext } from "../../../spec/peer/setup.ts";
+import type { Declaration, Sort } from "../../../spec/proof/logic.ts";
+import * as zab from "../../../spec/proof/zab.ts";
+import { isQuorum } from "../../../spec/quorum.ts";
+import { NO_EPOCH, type ServerId } from "../../../spec/vocabulary.ts";
+import { InternPool } from "../../checker/intern-pool.ts";
+import { PairMemo } from "../../checker/local-machine.ts";
+import { EMPTY, Histories } from "../../proof/histories.ts";
+import { interpret, isIn } from "../../proof/interpretation.ts";
+import { type Cell, type Interpretation, State } from "../../proof/state.ts";
+import { declarationsIn } from "../../proof/terms.ts";
+import { Actor } from "../../refinement/actor.ts";
+import { ZabMapping } from "../../refinement/zab-mapping.ts";
+import type { ServerOutput } from "./server/outputs.ts";
+import type { ServerMachine } from "./server/server-machine.ts";
+import type { ServerEvent, ServerState } from "./server/server-state.ts";
+
+/** Records that only the proof reads would multiply the states. */
+const READ_BY_GUARDS = declarationsIn(Object.values(zab.ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)));
+
+/** A text is the description of a wrong step. */
+type Abstract = readonly Cell[] | string;
+type Call = (mapping: ZabMapping) => unknown;
+
+const keyOf = (state: Abstract): string =>
+  typeof state === "string"
+    ? state
+    : state
+        .map(([variable, args, value]) => `${READ_BY_GUARDS.indexOf(variable)} ${args} ${Number(value)}`)
+        .sort()
+        .join();
+
+/**
+ * Messages that nobody can act on any more would multiply the states too. To forget one by mistake could only make a right
+ * step look wrong: each is a reason for an action, and the values in it go together with it.
+ */
+function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell): boolean {
+  const get = ({ declaration }: { declaration: Declaration }, ...args: number[]) => state.read(declaration, args);
+  const { domain, constants } = state.interpretation;
+  const mayLead = (id: number) =>
+    Number(get(zab.acceptedEpoch, id)) < e || (get(zab.acceptedEpoch, id) === e && get(zab.mayPromise, id));
+  const isAwaited = (id: number) => Boolean(get(zab.promised, s, e, id) && mayLead(id));
+  const isLed = () => domain("Server").some((id) => get(zab.leading, id) && get(zab.acceptedEpoch, id) === e);
+  switch (variable) {
+    case zab.promised.declaration:
+      return isAwaited(l);
+    case zab.reportedEpoch.declaration:
+    case zab.reportedHistory.declaration:
+      return domain("Server").some(isAwaited);
+    case zab.synchronizing.declaration:
+    case zab.offered.declaration:
+      return get(zab.acceptedEpoch, s) === e && get(zab.synchronizing, s, e) === true;
+    case zab.joined.declaration:
+      return get(zab.acceptedEpoch, s) === e || isLed();
+    case zab.acked.declaration:
+      return isLed() && !constants["prefix"]!(Number(value), Number(get(zab.committed, e)));
+    default:
+      return READ_BY_GUARDS.includes(variable);
+  }
+}
+
+export class AbstractSteps {
+  readonly #states = new InternPool<Abstract>("abstract states", keyOf);
+  readonly initial = this.#states.intern([]);
+  readonly #servers: ServerMachine;
+  readonly #histories = new Histories();
+  readonly #world: Interpretation;
+  /** By transition of a server. */
+  readonly #calls: (readonly Call[])[] = [];
+  readonly #next = new PairMemo();
+
+  constructor(servers: ServerMachine) {
+    const { quorum } = servers.setting;
+    this.#servers = servers;
+    this.#world = interpret({
+      ...{ servers: quorum.voters, histories: this.#histories, timeoutsMs: [], expiries: new Map() },
+      isQuorum: (set) => isQuorum(quorum, (id) => isIn(id, set)),
+    });
+  }
+
+  /** The first wrong step on the way to this state; null if there is none. */
+  failure(id: number): string | null {
+    const state = this.#states.get(id);
+    return typeof state === "string" ? state : null;
+  }
+
+  /** Takes the ids of an abstract state, a server's state and its event. */
+  step(id: number, local: number, eventId: number): number {
+    const { machine } = this.#servers;
+    const transition = machine.step(local, eventId);
+    const known = this.#calls[transition]?.length === 0 ? id : this.#next.get(id, transition);
+    if (known !== -1) return known;
+    const cells = this.#states.get(id);
+    if (typeof cells === "string") return id;
+    const [before, event, after] = [
+      machine.snapshots.get(local),
+      machine.events.get(eventId),
+      machine.snapshots.get(machine.next(transition)),
+    ];
+    this.#calls[transition] ??= [...this.#callsOf(before, event, after, machine.outputs(transition))];
+    const state = new State(this.#world, cells);
+    let failure: string | null = null;
+    const wrong = (_: string, reason: string): void => {
+      failure ??= `s${before.self}, peer: ${this.#pathOf(before)} --${"packet" in event ? event.packet.type : event.type}--> ${this.#pathOf(after)}: ${reason}`;
+    };
+    const mapping = new ZabMapping(new Actor(before.self, state, { taken: () => {}, wrong }), this.#histories);
+    for (const call of this.#calls[transition]) call(mapping);
+    const next = failure ?? state.cells.filter((cell) => mayBeRead(state, cell));
+    return this.#next.set(id, transition, this.#states.intern(next));
+  }
+
+  /** The state after the servers were renamed. */
+  renamed(id: number, to: (id: ServerId) => ServerId): number {
+    const cells = this.#states.get(id);
+    if (typeof cells === "string") return id;
+    const rename = (sort: Sort, value: number): number => (sort === "Server" ? to(value as ServerId) : value);
+    return this.#states.intern(
+      cells.map(([variable, args, value]) => [
+        variable,
+        args.map((arg, at) => rename(variable.params[at]!.sort, arg)),
+        value,
+      ]),
+    );
+  }
+
+  *#callsOf(
+    before: ServerState,
+    event: ServerEvent,
+    after: ServerState,
+    outputs: readonly ServerOutput[],
+  ): Generator<Call> {
+    const [from, to] = [this.#pathOf(before), this.#pathOf(after)];
+    const e = (after.peer.context as PeerContext).newEpoch;
+    const tree = this.#numberOf(after.tree);
+    const durable = this.#durableOf(after);
+    const cause = String(after.disk.snapshots) !== String(before.disk.snapshots) ? "snapshot" : "other";
+    if (JSON.stringify(durable) !== JSON.stringify(this.#durableOf(before)))
+      yield (mapping) => mapping.diskChanged(durable, cause);
+    if (peerStates.hasTag(to, "epochAccepted") && !peerStates.hasTag(from, "epochAccepted")) {
+      const counted = [...(before.peer.context as PeerContext).epochAcked, ...("from" in event ? [event.from] : [])];
+      yield (mapping) => mapping.leads(e, counted, tree);
+    }
+    for (const output of outputs) yield* this.#callsOfOutput(e, output);
+    if (peerStates.hasTag(to, "established") && (from !== to || after.tree.length !== before.tree.length))
+      yield (mapping) => mapping.shows(e, tree);
+  }
+
+  *#callsOfOutput(e: number, output: ServerOutput): Generator<Call> {
+    switch (output.type) {
+      case "looks":
+      case "dies":
+        return yield (mapping) => mapping.looks();
+      case "established":
+        return yield (mapping) => mapping.establishes(e);
+      case "broadcast":
+        return yield (mapping) =>
+          mapping.proposes(e, mapping.newProposal(e, output.txn[0], () => output.txn[1]) ?? EMPTY);
+      case "committed":
+        return yield (mapping) => mapping.commits(e, this.#numberOf(output.history));
+      case "up": {
+        const { packet, leader } = output;
+        if (packet.type === "ACKEPOCH")
+          yield (mapping) => mapping.sendsAckEpoch(leader, e, packet.currentEpoch, packet.lastZxid);
+        if (packet.type === "ACK") yield (mapping) => mapping.sendsAck(e, packet.zxid);
+        return;
+      }
+      case "down": {
+        const { packet, learner } = output;
+        // A whole history is sent within one step, so a DIFF ends where it says.
+        if (packet.type === "DIFF" || packet.type === "TRUNC" || packet.type === "SNAP")
+          yield (mapping) => mapping.offers(e, learner, mapping.named(packet.zxid));
+      }
+    }
+  }
+
+  /** The newest snapshot, and all txns after it. */
+  #durableOf({ disk }: ServerState) {
+    const snapshot = disk.snapshots.toSorted((a, b) => lastZxid(a) - lastZxid(b)).at(-1) ?? [];
+    const history = this.#numberOf([...snapshot, ...disk.log.filter(([zxid]) => zxid > lastZxid(snapshot))]);
+    return { acceptedEpoch: disk.acceptedEpoch, currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch, history };
+  }
+
+  #numberOf(history: History): number {
+    return history.reduce((before, [zxid, value]) => this.#histories.extend(before, zxid, value), EMPTY);
+  }
+
+  #pathOf({ peer }: ServerState): string {
+    const chart = this.#servers.setting.charts.peer;
+    return chart.path(chart.parts.snapshots.intern(peer));
+  }
+}
