@@ -7,6 +7,7 @@ import { World } from "../../model-tests/simulator/world.ts";
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { Happening } from "../../src/testing/host/clock.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
 import { noticedDamage } from "../nemeses/damage.ts";
@@ -26,6 +27,9 @@ const PACES = [
   { longestMs: 20, rounds: 100, always: /power/, sometimes: /./ },
   { longestMs: 100, rounds: 80, always: /power|wrong/, sometimes: /./ },
   { longestMs: 100, rounds: 80, always: /txn|broken/, sometimes: /./ },
+  { longestMs: 100, rounds: 100, always: /outage/, sometimes: /broken/ },
+  { longestMs: 100, rounds: 100, always: /outage/, sometimes: /txn|wrong/ },
+  { longestMs: 100, rounds: 80, always: /damage|broken/, sometimes: /power|kill/ },
   { longestMs: 1.5 * SESSION_MS, rounds: 30, always: /pause|silent/, sometimes: /link|isolation|transfer/ },
 ];
 
@@ -42,9 +46,11 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     propose(server);
     run.world.clock.after(2, () => run.crash(server, true, forMs));
   },
-  "power failure of several": (run, server, forMs) => {
-    for (const other of run.world.servers)
-      if (other === server || run.random.chance(0.7)) run.crash(other, true, forMs * run.random.next());
+  "outage, after which only a quorum starts": (run, _, forMs) => {
+    const { servers } = run.world;
+    for (const server of servers) server.crash(true);
+    for (const [at, server] of run.random.shuffled(servers).entries())
+      run.restart(server, 2 * at < servers.length ? 0 : 20 + 3 * forMs);
   },
   kill: (run, server, forMs) => run.crash(server, false, forMs),
   damage: (run, _, forMs) => {
@@ -99,19 +105,22 @@ class Churn {
   favourite: SimServer | null = null;
   readonly tell: (line: string) => void;
   readonly #refinement: Refinement;
+  readonly #diskMs: number;
   readonly #prefersSnapshots: boolean;
   readonly #clients = new Map<SimServer, ZooKeeper>();
   /** By state: a server that has entered it in this round. */
   readonly #entered = new Map<string, SimServer>();
+  readonly #restarts = new Map<SimServer, Happening>();
   #failure: string | null = null;
 
   constructor(seed: number, tell: (line: string) => void) {
     const random = Random.of(seed, "churn");
     const config = Object.entries(SETTINGS).map(([key, values]) => `${key}=${random.pick<unknown>(values)}`);
+    this.#diskMs = random.pick([0.3, 0.3, 2]);
     const world = new World({
       ...{ seed, servers: random.pick([3, 3, 5]), config: config.join("\n") },
       ...{ tickTimeMs: 50, initLimit: 2, syncLimit: random.pick([2, 12]) },
-      disk: { minDelayMs: 0.1, maxDelayMs: random.pick([0.3, 2]) },
+      disk: { minDelayMs: 0.1, maxDelayMs: this.#diskMs },
       observed: ({ server }, { type }) => {
         const election = server?.member.election?.chart;
         if (this.favourite === null || type === "TURN_ENDED" || !election?.matches("looking")) return;
@@ -143,14 +152,15 @@ class Churn {
     const faults = Object.keys(FAULTS).filter(
       (name) => always.test(name) || (sometimes.test(name) && random.chance(0.35)),
     );
+    const favoured = random.shuffled(AIMS.filter((state) => state.includes("following.synchronization"))).slice(0, 2);
     for (const server of world.servers) this.#start(server);
     for (let round = 0; round < rounds && this.#failure === null; round++) {
-      const aims = random.shuffled(AIMS).slice(0, random.int(0, 3));
+      const aims = random.pick([[], favoured, favoured, [random.pick(AIMS)]]);
       const aimed = () => aims.map((state) => this.#entered.get(state)).find(Boolean);
       this.#entered.clear();
       await this.#until(() => this.#entered.size > 0 && aimed() !== undefined, random.next() * longestMs);
       for (const server of world.serving()) if (random.chance(0.6)) this.#request(server);
-      await this.#until(() => false, random.pick([0, 1, 3]) * random.next());
+      await this.#until(() => false, random.pick([0, 1, 4]) * this.#diskMs * random.next());
       const server = aimed() ?? (random.chance(0.5) ? world.leader() : undefined) ?? random.pick(world.servers);
       const [fault, forMs] = [random.pick(faults), random.pick([0, 0.2, 1, 3]) * longestMs * random.next()];
       this.tell(`>>> ${fault} at ${server.name} for ${forMs.toFixed(1)} ms`);
@@ -163,7 +173,16 @@ class Churn {
     if (!server.running) return;
     if (!losesPower) server.disk.interrupt();
     server.crash(losesPower);
-    this.world.clock.after(forMs, () => this.#start(server));
+    this.restart(server, forMs);
+  }
+
+  restart(server: SimServer, afterMs: number): void {
+    const earlier = this.#restarts.get(server);
+    if (earlier !== undefined) earlier.cancelled = true;
+    this.#restarts.set(
+      server,
+      this.world.clock.after(afterMs, () => this.#start(server)),
+    );
   }
 
   /** A server may throw after its first wrong step, which says more. */
@@ -173,12 +192,13 @@ class Churn {
       .catch((error: Error) => {
         this.#failure ??= String(error.stack);
       });
-    const stopped = this.world.servers.find(({ exit }) => exit !== null);
-    if (stopped !== undefined) this.#failure ??= `${stopped.name} has stopped: ${stopped.exit?.reason}`;
+    // A file may vanish while its server sets it aside.
+    for (const server of this.world.servers.filter(({ exit }) => exit !== null))
+      if (this.fragile.includes(server) && server.exit?.reason.startsWith("ENOENT")) this.restart(server, 0);
+      else this.#failure ??= `${server.name} has stopped: ${server.exit?.reason}`;
   }
 
   #start(machine: SimServer): void {
-    if (machine.running) return;
     machine.start();
     const server = machine.server!;
     if (this.#prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
@@ -186,6 +206,8 @@ class Churn {
     server.trace.watchers.add((chart, state, _, event) => {
       if (chart !== "peer" || state === last) return;
       last = state;
+      if (state === "leading.broadcast" && this.random.chance(0.6))
+        this.world.clock.after(0, () => [1, 2, 3].map(() => propose(machine)));
       this.#entered.set(`${chart}: ${state}`, machine);
       this.tell(`${machine.name}: ${state} after ${JSON.stringify(event)}`);
     });

@@ -11,7 +11,7 @@ const LEASES = "src/server/requests/connection/leases.js";
 const TRACKER = "src/server/sessions/session-tracker.js";
 
 // biome-ignore format: one line per rule
-const RULES: readonly (readonly [rule: string, actions: string, file: string, before: string | RegExp, after: string])[] = [
+const RULES: readonly (readonly [rule: string, actions: string, file: string, before: string | RegExp, after: string, from?: number])[] = [
   // Election and discovery
   ["votes are ordered by epoch", "vote", "spec/election/vote-order.js", "challenger.peerEpoch !== incumbent.peerEpoch", "false"],
   ["votes are ordered by zxid", "vote", "spec/election/vote-order.js", "challenger.zxid !== incumbent.zxid", "false"],
@@ -62,7 +62,9 @@ const RULES: readonly (readonly [rule: string, actions: string, file: string, be
   ["a transition names no other action", "commit", LEARNER, 'implementing("promise")', 'implementing("promise", "commit")'],
 ];
 
-/** `actions`: a regular expression. */
-export const DELETED_RULES: readonly (Edit & { readonly rule: string; readonly actions: string })[] = RULES.map(
-  ([rule, actions, file, before, after]) => ({ rule, actions, file, before, after }),
-);
+/** `actions`: a regular expression. `from`: the first seed to try; it only saves time. */
+export const DELETED_RULES: readonly (Edit & {
+  readonly rule: string;
+  readonly actions: string;
+  readonly from: number;
+})[] = RULES.map(([rule, actions, file, before, after, from = 1]) => ({ rule, actions, file, before, after, from }));

@@ -11,7 +11,8 @@ export type Check = { readonly name: string; readonly seconds: number } & (
 );
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
-const SIMULATE = "node build/linearizability/simulation/main.js --threads 1 --from ${TEST_SEED:-1}";
+const FROM = "--from ${TEST_SEED:-1}";
+const SIMULATE = `node build/linearizability/simulation/main.js --threads 1 ${FROM}`;
 const SEARCH = "node build/model-tests/suite/main.js";
 
 /** These come first. If one fails, the others do not start. */
@@ -30,6 +31,13 @@ export const DEEP: readonly Check[] = [
   { name: "models", seconds: 450, command: `${SEARCH} --except servers` },
   { name: "servers", seconds: 400, command: `${SEARCH} servers` },
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
+  { name: "proof", seconds: 80, command: "node build/model-tests/proof/main.js" },
+  {
+    name: "refinement",
+    seconds: 60,
+    command: `node build/linearizability/simulation/churn-main.js ${FROM} --seeds 100`,
+  },
+  { name: "rules", seconds: 80, tests: ["linearizability/simulation/deleted-rules"] },
   { name: "sessions", seconds: 130, tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"] },
   { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
   { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },

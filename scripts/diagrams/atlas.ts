@@ -1,11 +1,14 @@
 /** Turns the running charts and their layouts into the data of the viewer (src/web/viewer/atlas.ts). */
 import type { AnyStateNode } from "xstate";
+import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { Chart as SpecChart } from "../../spec/charts.ts";
+import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import { pathOf } from "../../src/common/charts/hot-table.ts";
 import {
   type Area,
   type Arrow,
   AT_ONCE,
+  type Atlas,
   type Box,
   type Chart,
   type Layout,
@@ -35,6 +38,7 @@ export function atlasChart({ machine, sources, origin }: SpecChart, places: Spec
       entry: listed(node.entry.flatMap(effectNames)),
       exit: listed(node.exit.flatMap(effectNames)),
       origin: node === machine.root ? origin : node.meta?.origin,
+      implements: listed(actionsIn(node.meta)),
       place: places.state(id, pathOf(node)),
     }),
   );
@@ -51,6 +55,7 @@ export function atlasChart({ machine, sources, origin }: SpecChart, places: Spec
         effects: listed(drawn.effects),
         assigns: listed(drawn.assigns),
         handler: drawn.handler,
+        implements: listed(drawn.implemented),
         description: drawn.description || undefined,
         place: places.transition(id, pathOf(node), written, index),
         takenBy: coverageOf(data, id).taken(key),
@@ -60,6 +65,15 @@ export function atlasChart({ machine, sources, origin }: SpecChart, places: Spec
   );
   const guards = Object.keys(machine.implementations.guards).map((name) => [name, places.guard(id, name)]);
   return { id, states, transitions, guards: Object.fromEntries(guards) };
+}
+
+export function atlasActions(places: SpecPlaces): Atlas["actions"] {
+  return Object.fromEntries(
+    Object.entries(PROTOCOL.actions).map(([name, { about, guards }]) => [
+      name,
+      { about, guards: Object.keys(guards), place: places.action(name) },
+    ]),
+  );
 }
 
 export function atlasLayout({ width, height, states, edges, dots, anywhere }: Placed, chart: Chart): Layout {

@@ -1,5 +1,6 @@
 /** The content of a chart's diagram as plain data: nested boxes with text, and edges with labels. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { HotParams } from "../../spec/chart-actions.ts";
 import type { EventSource } from "../../spec/event-sources.ts";
 import { actionType, pathOf } from "../../src/common/charts/hot-table.ts";
@@ -54,6 +55,8 @@ export interface DrawnTransition {
   readonly reenters: boolean;
   /** Whether the state is left and entered again, even if the target is within it. */
   readonly reenter: boolean;
+  /** Actions of spec/proof. */
+  readonly implemented: readonly string[];
   /** The core's function that takes a hot event. */
   readonly handler: string | undefined;
 }
@@ -132,7 +135,7 @@ function drawnTransition(
   transitions: readonly Transition[],
   index: number,
 ): DrawnTransition {
-  const { guard, target, actions, description, reenter } = transitions[index] as Transition;
+  const { guard, target, actions, description, reenter, meta } = transitions[index] as Transition;
   const hot = actions.find((action) => actionType(action) === "hot") as { params: HotParams } | undefined;
   const after = node.after.find((it) => it.eventType === eventType);
   const guarded = transitions.filter((it) => it.guard !== undefined).length;
@@ -153,6 +156,7 @@ function drawnTransition(
     reenters: target?.[0] === node,
     reenter,
     handler: hot?.params.handler,
+    implemented: actionsIn(meta),
   };
 }
 

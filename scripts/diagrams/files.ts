@@ -10,7 +10,7 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
 import { type StoredAtlas, stylesOf, viewerDocument } from "../../src/web/report/viewer-document.tsx";
 import type { Chart, View } from "../../src/web/viewer/atlas.ts";
-import { atlasChart, atlasLayout } from "./atlas.ts";
+import { atlasActions, atlasChart, atlasLayout } from "./atlas.ts";
 import { drawnChart } from "./chart-model.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf, NO_COVERAGE } from "./coverage.ts";
 import { gallery } from "./gallery.ts";
@@ -48,7 +48,7 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
     views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
     layouts.set(name, placed);
   }
-  const atlas: StoredAtlas = { charts: described, views, messages: MESSAGES };
+  const atlas: StoredAtlas = { charts: described, views, messages: MESSAGES, actions: atlasActions(places) };
   return { atlas, layouts };
 }
 

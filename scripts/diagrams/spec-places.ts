@@ -46,6 +46,14 @@ export class SpecPlaces {
     return placeOf(this.#at(setup, ["guards", name]), true);
   }
 
+  /** An action of spec/proof, where it is first defined. */
+  action(name: string): Place {
+    const tables = ["ZAB_ACTIONS", "ELECTION_ACTIONS", "LEASE_ACTIONS"].map(
+      (table) => this.#declarations.find((it) => it.name?.getText() === table)!,
+    );
+    return placeOf(this.#at(tables.find((it) => this.#property(it, name)) ?? tables[0]!, [name]));
+  }
+
   #machine(chart: string): ts.CallExpression {
     const found = this.#machines.find((call) => this.#property(call, "id")?.getText() === `id: "${chart}"`);
     if (found === undefined) throw new Error(`No file of spec/ creates the chart ${chart}.`);
@@ -101,7 +109,9 @@ export class SpecPlaces {
     const scopeOf = ({ parent }: ts.Node) => ts.findAncestor(parent, (it) => ts.isBlock(it) || ts.isSourceFile(it));
     const scope = ts.findAncestor(name, (around) => named.some((it) => scopeOf(it) === around));
     if (scope !== undefined) return named.find((it) => scopeOf(it) === scope);
-    return named.find((it) => ts.getCombinedModifierFlags(it) & ts.ModifierFlags.Export);
+    // Charts import nothing from the proof, which has some of the same names.
+    const isOfProof = (node: ts.Node) => node.getSourceFile().fileName.startsWith("spec/proof/");
+    return named.find((it) => ts.getCombinedModifierFlags(it) & ts.ModifierFlags.Export && !isOfProof(it));
   }
 }
 

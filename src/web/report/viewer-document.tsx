@@ -15,11 +15,12 @@ export type StoredAtlas = Omit<Atlas, "files">;
 
 /** The part of the atlas about these charts. */
 export function storedAtlas(ids: readonly string[]): StoredAtlas {
-  const { charts, views } = JSON.parse(readFileSync(ATLAS_FILE, "utf8")) as StoredAtlas;
+  const { charts, views, actions } = JSON.parse(readFileSync(ATLAS_FILE, "utf8")) as StoredAtlas;
   return {
     charts: charts.filter(({ id }) => ids.includes(id)),
     views: views.filter(({ chart }) => ids.includes(chart)),
     messages: [],
+    actions,
   };
 }
 
@@ -32,6 +33,7 @@ export function stylesOf(...files: readonly string[]): string {
 export function viewerDocument(parts: DocumentParts, atlas: StoredAtlas, body?: ComponentChildren): string {
   const places = atlas.charts.flatMap(({ states, transitions, guards }) => [
     ...[...states, ...transitions].map(({ place }) => place),
+    ...[...states, ...transitions].flatMap((it) => it.implements ?? []).map((name) => atlas.actions[name]!.place),
     ...Object.values(guards),
   ]);
   const names = [...new Set(places.map(([file]) => file))];

@@ -7,12 +7,21 @@ export interface Atlas {
   readonly charts: readonly Chart[];
   readonly views: readonly View[];
   readonly messages: readonly Message[];
+  /** The actions of the proved protocol, by name. */
+  readonly actions: Readonly<Record<string, ProvedAction>>;
   /** Text of the files that places refer to, by their paths in the repository. */
   readonly files: Readonly<Record<string, string>>;
 }
 
 /** Lines of a file, from 1, with both ends. */
 export type Place = readonly [file: string, first: number, last: number];
+
+export interface ProvedAction {
+  readonly about: string;
+  /** As sentences. */
+  readonly guards: readonly string[];
+  readonly place: Place;
+}
 
 export interface Chart {
   readonly id: string;
@@ -36,6 +45,8 @@ export interface State {
   readonly exit?: readonly string[];
   /** Its place in a paper or in Apache ZooKeeper. Without one, that of its parent applies. */
   readonly origin?: string;
+  /** The proved actions that its work takes. */
+  readonly implements?: readonly string[];
   readonly place: Place;
 }
 
@@ -56,6 +67,8 @@ export interface Transition {
   readonly assigns?: readonly string[];
   /** The core's function that takes a hot event. */
   readonly handler?: string;
+  /** The proved actions that it takes. */
+  readonly implements?: readonly string[];
   readonly description?: string;
   readonly place: Place;
   /** The checks that have taken it; missing if that was not measured. */

@@ -26,7 +26,7 @@ export interface Context {
 /** `choices`: the transitions that can be fired from here. */
 export function StateDetails(props: Context & { readonly path: string; readonly choices: readonly Transition[] }) {
   const { atlas, chart, path, choices } = props;
-  const { description, entry, exit, kind, place } = lineage(chart, path)[0] as State;
+  const { description, entry, exit, kind, place, implements: actions } = lineage(chart, path)[0] as State;
   const touching = chart.transitions.filter(({ from, to }) => from === path || (to && isWithin(to, path)));
   const ignored = choices.filter(isIgnored);
   return (
@@ -44,6 +44,9 @@ export function StateDetails(props: Context & { readonly path: string; readonly 
           <Fact name="Origin">{originOf(chart, path)}</Fact>
           <Fact name="Checked by">{checksOf(touching)}</Fact>
         </dl>
+        {actions?.map((name) => (
+          <ActionDetails key={name} {...props} name={name} />
+        ))}
       </section>
       <section aria-label="Events">
         <h3>{choices.length === 0 ? "The chart has ended." : "Fire an event"}</h3>
@@ -94,7 +97,43 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         <Fact name="Origin">{originOf(chart, from)}</Fact>
         <Fact name="Checked by">{untaken ? `nothing: ${untaken}` : checksOf([transition])}</Fact>
       </dl>
+      {transition.implements?.map((name) => (
+        <ActionDetails key={name} {...props} name={name} />
+      ))}
     </section>
+  );
+}
+
+/** An action of the proof, and the parts of this chart that implement it. */
+function ActionDetails(props: Context & { readonly name: string }) {
+  const { atlas, chart, name, choose } = props;
+  const { about, guards, place } = atlas.actions[name]!;
+  const names = (part: State | Transition) => part.implements?.includes(name);
+  const link = (text: string, subject: Subject) => (
+    <div>
+      <button type="button" class="link" onClick={() => choose(subject)}>
+        {text}
+      </button>
+    </div>
+  );
+  const short = (path: string) => [...new Set([path.split(".")[0], nameOf(path)])].join(" › ");
+  return (
+    <details class="action">
+      <summary>
+        Implements <code>{name}</code> of the proof
+      </summary>
+      <p>{about}</p>
+      <dl>
+        <Fact name="Only if">{guards.join("; ")}</Fact>
+        <Fact name="Source">
+          <SourceLink atlas={atlas} place={place} />
+        </Fact>
+        <Fact name="In this chart">
+          {chart.states.filter(names).map(({ path }) => link(short(path), { state: path }))}
+          {chart.transitions.filter(names).map((it) => link(`${short(it.from)}: ${it.event}`, { transitions: [it] }))}
+        </Fact>
+      </dl>
+    </details>
   );
 }
 
