@@ -97,8 +97,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: "early-expiry",
     about: "Sessions expire after a fifth of their timeout.",
     file: "src/server/sessions/session-tracker.js",
-    before: `if (nowMs + timeoutMs >= session.deadlineMs)
-            queue.touch(session, timeoutMs, nowMs);`,
+    before: `if (nowMs + withMargin(timeoutMs) >= session.deadlineMs)
+            queue.touch(session, withMargin(timeoutMs), nowMs);`,
     after: "queue.touch(session, timeoutMs / 5, nowMs);",
     workloads: ["lock", "sessions"],
     nemesis: "none",

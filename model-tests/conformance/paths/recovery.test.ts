@@ -79,7 +79,7 @@ function* stories(): Generator<DiskStory> {
     for (const oldest of ["good", "none"] as const)
       for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const)
         for (const epochs of ["good", "none", "nonsense", "leftover", "ahead", "repair", "forgotten"] as const)
-          for (const truncateTo of [null, 4 as Zxid])
+          for (const truncateTo of [null, 2 as Zxid, 4 as Zxid])
             for (const epochFiles of [true, false])
               for (const flags of [0, 1, 2, 3]) {
                 const [autoCreate, trustEmptySnapshot] = [(flags & 1) === 0, (flags & 2) !== 0];
@@ -101,6 +101,8 @@ function isTold(story: DiskStory): boolean {
   if (isOfRepair && (!autoCreate || trustEmptySnapshot || truncateTo !== null || (oldest === "none" && !bare)))
     return false;
   if (story.repair === "now" && (newest !== "good" || logs !== "short")) return false;
+  // The txns before the newest snapshot are nowhere else.
+  if (truncateTo === 2) return logs === "none" && newest === "good" && oldest === "good";
   if (truncateTo !== null && logs !== "whole") return false;
   // Without snapshots, the logs would have no starting point.
   return !(bare && trustEmptySnapshot && logs === "changed");

@@ -313,11 +313,8 @@ export class Recovery {
 
   /** A standalone server ignores the epochs from an earlier ensemble, but not the note beside them. */
   *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
-    const { epochs, config, mark, recovered } = this.#options;
-    if (end.damage !== null) {
-      yield* mark.sync();
-      this.#tellDamage(end.damage);
-    }
+    const { epochs, config, recovered } = this.#options;
+    if (end.damage !== null) this.#tellDamage(end.damage);
     if (config.epochFiles) return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
     yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
     recovered(end, epochs.note, null);
@@ -340,6 +337,7 @@ export class Recovery {
     const promise = yield* this.#readPromise();
     // If it holds no number, the write was interrupted, so this epoch was never promised to anybody.
     const unfinished = yield* this.#options.epochs.read(UNFINISHED_EPOCH, this.#snapFiles.has(UNFINISHED_EPOCH));
+    if (this.#chart.context.damage !== null) yield* this.#options.mark.sync();
     return {
       type: "EPOCHS_READ",
       epochs: { currentEpoch, ...promise, unfinishedEpoch: unfinished.epoch, origin },
