@@ -18,7 +18,6 @@ import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Line } from "../history/format.ts";
 import { SyncWatch } from "./sync-watch.ts";
 
-const IS_KEPT = byName(SERVICE_INVARIANTS, "CommittedIsKept")[0]!;
 const IS_COMMITTED = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
 const LETS_GO = byName(SERVICE_INVARIANTS, "LeaderlessServerLetsGo")[0]!;
 
@@ -100,13 +99,6 @@ export class Monitor {
     const isConstrained = data?.["code"] === "HISTORY_ELSEWHERE";
     if ((level === "error" && !isExcused && !isConstrained) || isStorm || message.startsWith("an event that its chart"))
       this.fail("NoComplaint", `server ${id} reports: ${message} ${JSON.stringify(data ?? {})}`);
-  }
-
-  /** To be called at the end of the run. */
-  finish(): void {
-    const { log, epochs } = this.ghost;
-    const forgetful = epochs.find((epoch) => !IS_KEPT.holds({ log, epochs: [epoch] }));
-    if (forgetful !== undefined) this.#violated(IS_KEPT, `epoch ${forgetful.epoch} does not`);
   }
 
   fail(name: string, detail: string): void {

@@ -200,7 +200,6 @@ class Simulation {
     // A write that found its disk full is repeated a while later.
     while (cluster.servers.some(({ process }) => process.server?.storage.disk.isFull)) await this.#time.sleep(100);
     this.#recorder.end();
-    cluster.monitor.finish();
     if (cluster.monitor.failures.length === 0) this.#judge(this.#recorder.take());
     if (cluster.monitor.failures.length === 0) await this.#restartAll();
     const objection = cluster.monitor.failures.length === 0 ? await disaster?.strike() : null;

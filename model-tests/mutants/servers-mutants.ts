@@ -64,6 +64,7 @@ import {
   UPGRADE,
 } from "../models/servers/servers-checks.ts";
 import { type ServersBounds, serversModel } from "../models/servers/servers-model.ts";
+import { REFINEMENT } from "../refinement/actor.ts";
 import { copyBuildWith, type Edit } from "./edited-build.ts";
 
 export interface Deletion extends Edit {
@@ -284,7 +285,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: 'reconfig.proposed(body.data?.toString("utf8") ?? "");',
     after: ";",
     bounds: SHRINK,
-    killer: "CommitHasQuorum",
+    killer: REFINEMENT,
     faults: 1,
   },
   {
@@ -335,7 +336,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: "this.#ackedUpTo.set(from, zxid);",
     after: "this.#ackedUpTo.set(from, zxid); this.commitUpTo(zxid);",
     bounds: ANY_FAULT,
-    killer: "CommitHasQuorum",
+    killer: REFINEMENT,
     faults: 0,
   },
   {
@@ -345,7 +346,7 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: "this.uncommitted = learnerOf(roles).close();",
     after: "learnerOf(roles).close();",
     bounds: TWO_CRASHES,
-    killer: "CommittedIsKept",
+    killer: REFINEMENT,
     faults: 1,
   },
   {
@@ -825,7 +826,9 @@ export const serversMutant = (deletion: Deletion): Mutant => ({
   ...deletion,
   bounds: serversBoundsText(deletion.bounds),
   depth: deletion.faults + 1,
-  load: async () => serversModel(deletion.bounds, await runWith(deletion)),
+  // The refinement check would often come first, and hide an invariant that can no longer fail.
+  load: async () =>
+    serversModel({ ...deletion.bounds, skipsRefinement: deletion.killer !== REFINEMENT }, await runWith(deletion)),
 });
 
 export const SERVERS_MUTANTS: readonly Mutant[] = SERVERS_DELETIONS.map(serversMutant);
@@ -834,7 +837,11 @@ async function runWith(edit: Edit): Promise<typeof runSchedule> {
   // The copy lies in the checkout, where it finds the packages.
   const build = mkdtempSync(inCheckout("build/mutant-"));
   try {
-    copyBuildWith(edit, build, ["spec", "src", "model-tests/models/servers", "model-tests/simulator"]);
+    copyBuildWith(edit, build, [
+      "spec",
+      "src",
+      ...["models/servers", "simulator", "proof", "refinement"].map((it) => `model-tests/${it}`),
+    ]);
     return (await import(pathToFileURL(join(build, "model-tests/models/servers/run.js")).href)).runSchedule;
   } finally {
     rmSync(build, { recursive: true });

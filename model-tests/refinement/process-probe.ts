@@ -15,12 +15,14 @@ import { ElectionMapping } from "./election-mapping.ts";
 import { before } from "./intercept.ts";
 import { LeaseMapping, type LeaseMappingOptions } from "./lease-mapping.ts";
 import type { QuorumRules } from "./quorum-rules.ts";
+import type { TheoremWatch } from "./theorem-watch.ts";
 import type { ZabMapping } from "./zab-mapping.ts";
 
 export interface ProbeOptions extends LeaseMappingOptions {
   readonly zab: ZabMapping;
   readonly histories: Histories;
   readonly rules: QuorumRules;
+  readonly theorems: TheoremWatch;
   /** Of all servers. */
   readonly latest: { establishedEpoch: number };
   /** The peer chart has entered one of these states. */
@@ -83,7 +85,7 @@ export class ProcessProbe {
   }
 
   #peerStepped(from: string, event: string): void {
-    const { server, zab, claims, latest, entered } = this.#options;
+    const { server, zab, claims, theorems, latest, entered } = this.#options;
     const [peer, e] = [this.#peer, this.#epoch];
     const enters = (state: Parameters<typeof peer.matches>[0]) =>
       peer.matches(state) && !peerStates.matches(from, state);
@@ -95,12 +97,14 @@ export class ProcessProbe {
     if (enters("looking.readOnly")) zab.shows(latest.establishedEpoch, this.#tree);
     if (event === "LEADER_CONNECTED" && peer.matches("following"))
       this.#watchLeader(server.member.roles.learner!.connection.link);
-    if (gains("epochAccepted"))
+    if (gains("epochAccepted")) {
       this.#decides(this.#tree, false, () => zab.leads(e, peer.context.epochAcked, this.#tree));
+      theorems.led(claims, server.config.serverId, e);
+    }
     if (!gains("established")) return;
     if (peer.matches("leading")) this.#decides(this.#tree, true, () => zab.establishes(e));
     latest.establishedEpoch = Math.max(latest.establishedEpoch, e);
-    zab.shows(e, this.#tree);
+    this.#shows(this.#tree);
     this.#leases.serves(e, peer.matches("leading"));
   }
 
@@ -155,11 +159,17 @@ export class ProcessProbe {
 
   /** What a server applies before it serves, it shows only when it begins to. */
   #applies(zxid: Zxid, entry: Buffer): void {
-    const { zab, histories } = this.#options;
+    const { histories } = this.#options;
     if (!this.#peer.hasTag("established")) return;
     const tree = histories.extend(this.#tree, zxid, checksumOf(entry));
     if (this.#peer.matches("leading")) this.#commits(tree);
+    this.#shows(tree);
+  }
+
+  #shows(tree: number): void {
+    const { zab, theorems, claims } = this.#options;
     zab.shows(this.#epoch, tree);
+    theorems.delivered(claims, this.#epoch, tree);
   }
 
   #decides(history: number, commits: boolean, step: () => void): void {

@@ -14,6 +14,7 @@ import { DurableFiles } from "./durable-files.ts";
 import { Sessions } from "./lease-mapping.ts";
 import { ProcessProbe } from "./process-probe.ts";
 import { QuorumRules } from "./quorum-rules.ts";
+import { TheoremWatch } from "./theorem-watch.ts";
 import { ZabMapping } from "./zab-mapping.ts";
 
 export interface RefinementOptions {
@@ -43,6 +44,7 @@ export class Refinement {
   readonly #latest = { establishedEpoch: 0 };
   readonly #rules: QuorumRules;
   readonly #state: State;
+  readonly #theorems: TheoremWatch;
   #isStopped = false;
 
   constructor(options: RefinementOptions) {
@@ -54,6 +56,7 @@ export class Refinement {
     this.#state = new State(
       interpret({ servers: this.#ids, histories: this.#histories, isQuorum, timeoutsMs, expiries }),
     );
+    this.#theorems = new TheoremWatch(this.#state);
   }
 
   /** To be called for each new process, before it reads its disk. */
@@ -62,7 +65,7 @@ export class Refinement {
     const id = server.config.serverId;
     const machine = this.#machines.get(id) ?? this.#add(id, disk);
     new ProcessProbe({
-      ...{ ...machine, server, nowMs: this.#options.nowMs },
+      ...{ ...machine, server, theorems: this.#theorems, nowMs: this.#options.nowMs },
       ...{ histories: this.#histories, rules: this.#rules, sessions: this.#sessions, latest: this.#latest },
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
@@ -85,7 +88,7 @@ export class Refinement {
     this.#sessions.stop();
   }
 
-  /** The history has ended, as by a restore. */
+  /** Nothing is checked from now on. */
   stop(): void {
     this.#isStopped = true;
   }

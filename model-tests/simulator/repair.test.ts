@@ -432,3 +432,18 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
     expect(world.complaints()).toEqual([]);
   });
 });
+
+test.for([1, 2, 3, 4, 5])(
+  "a server that has found its log too short still knows after a power failure (%i)",
+  async (seed) => {
+    const { world, leader } = await written({ seed });
+    for (const server of world.servers) server.crash(false);
+    change(leader, "log.", (bytes, end) => bytes.subarray(0, end - 5));
+    for (const start of ["first", "second"]) {
+      leader.start();
+      await world.run(200);
+      expect(leader.server!.storage.damage, start).toContain("lastCommitted says");
+      leader.crash(true);
+    }
+  },
+);

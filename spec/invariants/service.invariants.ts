@@ -50,16 +50,6 @@ const LONGEST_WITHOUT_LEADER_MS = 1000;
 
 export const SERVICE_INVARIANTS = [
   {
-    id: "P2",
-    name: "CommittedIsKept",
-    sentence: "Every epoch begins with exactly the txns that earlier epochs commit.",
-    holds: ({ log, epochs }: WithLog & Pick<ServiceWorld, "epochs">) =>
-      epochs.every(({ epoch, history }) => {
-        const kept = new Set(history);
-        return log.every(({ zxid }) => epochOf(zxid as Zxid) >= epoch || kept.has(zxid));
-      }),
-  },
-  {
     id: "P3",
     name: "AcknowledgedIsCommitted",
     sentence: "If a client is told that its write has succeeded, this very write is committed with that zxid.",

@@ -85,6 +85,16 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     expect(await details().count()).toBe(1);
   });
 
+  test("an arrow shows its action of the proof, which leads to its source and back to the chart", async () => {
+    await page.goto(INDEX);
+    await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
+    await details().getByText("Implements ackNewLeader of the proof").click();
+    await details().getByText("the leader's history is on the disk").waitFor();
+    await button("following › persistingCurrentEpoch: CURRENT_EPOCH_WRITTEN").waitFor();
+    await button(/^spec\/proof\/zab.ts:\d+$/).click();
+    expect(await page.getByRole("dialog").locator("mark").first().textContent()).toContain("ackNewLeader: {");
+  });
+
   test("an arrow names the guards that are tried before it, and the effects that depend on the state", async () => {
     await page.goto(INDEX);
     await clickArrow("ELECTED to following");

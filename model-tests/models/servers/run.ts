@@ -39,6 +39,8 @@ export interface Setting {
   readonly apacheEpoch?: number;
   /** Whether followers serve observers as Apache's do. */
   readonly apacheMasters?: boolean;
+  /** Only for mutants. */
+  readonly skipsRefinement?: boolean;
   /** A run lasts at least so long, even if the clients have nothing to do. */
   readonly lastsMs?: number;
   /** Whether the first leader must stay, or within how many ms after the first fault another one must be established. */
@@ -120,6 +122,7 @@ class Run implements FaultTarget {
     this.#tell = tell;
     this.#ghost.numberOf = numberOf;
     if (setting.apacheEpoch !== undefined) this.#refinement.stopLeases();
+    if (setting.skipsRefinement) this.#refinement.stop();
     const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
     this.#ids = ids;
     this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];

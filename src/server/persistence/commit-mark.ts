@@ -6,7 +6,7 @@
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { failureOf, type Job, remove, wait, write } from "./job.ts";
+import { type Job, remove, wait, write } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
@@ -63,7 +63,7 @@ export class CommitMark {
 
   /** The mark may be the only sign of damage, which a power failure must not erase once it has been seen. */
   *sync(): Job {
-    if (this.zxid !== NO_ZXID) yield* failureOf(write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true }));
+    if (this.zxid !== NO_ZXID) yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true, patient: true });
   }
 
   /** The file is set aside or removed. */

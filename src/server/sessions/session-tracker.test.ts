@@ -30,6 +30,13 @@ test("a session expires at the first tick after its timeout, not before it", () 
   expect(sessions.expire(6000)).toEqual([id(1)]);
 });
 
+test("a session outlives its timeout by a hundredth, which leases need", () => {
+  const sessions = tracker();
+  sessions.create(id(1), 4000, A, 1959);
+  sessions.create(id(2), 4000, A, 1961);
+  expect(sessions.expire(6000)).toEqual([id(1)]);
+});
+
 test("activity extends the deadline", () => {
   const sessions = tracker();
   sessions.create(id(1), 4000, A, 0);

@@ -104,7 +104,7 @@ export class PeerRig extends RecordingRig {
         this.#aside = new Set(DISK_ANSWERS);
         return this.#answerUntil(event.type, () => true);
       case "SNAPSHOT_TAKEN":
-        return this.#answerUntil(event.type, (file) => file.includes("snapshot"));
+        return this.#answerUntil(event.type, (file) => file.includes("snapshot") || file === "disk.list");
       case "ACCEPTED_EPOCH_WRITTEN":
       case "CURRENT_EPOCH_WRITTEN": {
         const file = event.type === "ACCEPTED_EPOCH_WRITTEN" ? "acceptedEpoch" : "currentEpoch";
