@@ -2,6 +2,8 @@
  * Runs that the refinement check alone judges. They need not end well, so their faults can be denser than those of a
  * schedule: most leaders fail before they are established, any server is made leader, and sessions are short.
  */
+
+import { before } from "../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../model-tests/refinement/refinement.ts";
 import { World } from "../../model-tests/simulator/world.ts";
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
@@ -30,6 +32,7 @@ const PACES = [
   { longestMs: 100, rounds: 100, always: /outage/, sometimes: /broken/ },
   { longestMs: 100, rounds: 100, always: /outage/, sometimes: /txn|wrong/ },
   { longestMs: 100, rounds: 80, always: /damage|broken/, sometimes: /power|kill/ },
+  { longestMs: 2 * SESSION_MS, rounds: 20, always: /pause|silent/, sometimes: /stalled link/ },
   { longestMs: 1.5 * SESSION_MS, rounds: 30, always: /pause|silent/, sometimes: /link|isolation|transfer/ },
 ];
 
@@ -42,7 +45,7 @@ type Fault = (run: Churn, server: SimServer, forMs: number) => unknown;
 const FAULTS: Readonly<Record<string, Fault>> = {
   "power failure": (run, server, forMs) => run.crash(server, true, forMs),
   "power failure after a txn that nobody gets": (run, server, forMs) => {
-    for (const other of run.world.servers) run.world.network.reset(server.name, other.name);
+    run.disconnect(server);
     propose(server);
     run.world.clock.after(2, () => run.crash(server, true, forMs));
   },
@@ -55,6 +58,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   kill: (run, server, forMs) => run.crash(server, false, forMs),
   damage: (run, _, forMs) => {
     const server = run.random.pick(run.fragile);
+    run.damaged.add(server);
     if (run.random.chance(0.7)) run.crash(server, false, forMs);
     run.tell(`${server.name}: ${noticedDamage(filesOn(server.disk), run.random, server.running)}`);
   },
@@ -76,10 +80,15 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "silent client": ({ world }, { id }, forMs) =>
     world.servers.map(({ name }) => world.network.stall(`c${id}`, name, forMs)),
   transfer: ({ world }, { id }) => world.leader()?.input({ type: "TRANSFER_ORDERED", successor: id as ServerId }),
-  "wrong leader": (run, server, forMs) => {
-    run.favourite = server;
-    run.world.clock.after(forMs, () => {
-      run.favourite = null;
+  "wrong leader": (run, server, forMs) => run.favour(server, forMs),
+  "wrong leader, then the deposed one": (run, server, forMs) => {
+    const { world, random } = run;
+    const deposed = world.leader() ?? server;
+    run.favour(server, 15);
+    run.disconnect(deposed);
+    world.clock.after(random.int(3, 14), () => {
+      run.favour(deposed, forMs);
+      run.disconnect(server);
     });
   },
 };
@@ -101,8 +110,9 @@ class Churn {
   readonly random: Random;
   /** A minority, so that the run goes on. */
   readonly fragile: readonly SimServer[];
+  readonly damaged = new Set<SimServer>();
   /** Every server that looks for a leader is told to take this one. */
-  favourite: SimServer | null = null;
+  #favourite: SimServer | null = null;
   readonly tell: (line: string) => void;
   readonly #refinement: Refinement;
   readonly #diskMs: number;
@@ -123,12 +133,12 @@ class Churn {
       disk: { minDelayMs: 0.1, maxDelayMs: this.#diskMs },
       observed: ({ server }, { type }) => {
         const election = server?.member.election?.chart;
-        if (this.favourite === null || type === "TURN_ENDED" || !election?.matches("looking")) return;
+        if (this.#favourite === null || type === "TURN_ENDED" || !election?.matches("looking")) return;
         // A server without a history never takes itself.
-        if (this.favourite.server === server && election.context.initialVote.zxid < 0) return;
+        if (this.#favourite.server === server && election.context.initialVote.zxid < 0) return;
         election.send({
           type: "APPOINTED",
-          vote: { ...election.context.proposal, leader: this.favourite.id as ServerId },
+          vote: { ...election.context.proposal, leader: this.#favourite.id as ServerId },
         });
       },
     });
@@ -176,6 +186,17 @@ class Churn {
     this.restart(server, forMs);
   }
 
+  disconnect({ name }: SimServer): void {
+    for (const other of this.world.servers) this.world.network.reset(name, other.name);
+  }
+
+  favour(server: SimServer, forMs: number): void {
+    this.#favourite = server;
+    this.world.clock.after(forMs, () => {
+      if (this.#favourite === server) this.#favourite = null;
+    });
+  }
+
   restart(server: SimServer, afterMs: number): void {
     const earlier = this.#restarts.get(server);
     if (earlier !== undefined) earlier.cancelled = true;
@@ -194,7 +215,7 @@ class Churn {
       });
     // A file may vanish while its server sets it aside.
     for (const server of this.world.servers.filter(({ exit }) => exit !== null))
-      if (this.fragile.includes(server) && server.exit?.reason.startsWith("ENOENT")) this.restart(server, 0);
+      if (this.damaged.has(server) && server.exit?.reason.startsWith("ENOENT")) this.restart(server, 0);
       else this.#failure ??= `${server.name} has stopped: ${server.exit?.reason}`;
   }
 
@@ -202,10 +223,15 @@ class Churn {
     machine.start();
     const server = machine.server!;
     if (this.#prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+    // As if txns were large, so that a DIFF takes several writes.
+    before(server.storage, "append", () => this.random.chance(0.2) && server.storage.flush());
     let last = "";
     server.trace.watchers.add((chart, state, _, event) => {
       if (chart !== "peer" || state === last) return;
       last = state;
+      // The protocol lets a history be lost at any time.
+      if (server.storage.damage !== null && !this.damaged.has(machine))
+        this.#failure ??= `${machine.name}, peer: ${state}: loseHistory without any damage. ${server.storage.damage}`;
       if (state === "leading.broadcast" && this.random.chance(0.6))
         this.world.clock.after(0, () => [1, 2, 3].map(() => propose(machine)));
       this.#entered.set(`${chart}: ${state}`, machine);

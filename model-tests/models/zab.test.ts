@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
 import { ZAB_INVARIANTS, ZAB_LIVENESS, ZAB_STEP_INVARIANTS } from "../../spec/invariants/zab.invariants.ts";
-import { HistorySender } from "../../src/server/replication/leader/history-sender.ts";
 import { explore } from "../checker/explorer.ts";
 import type { Words } from "../checker/model.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
+import { TruncatingSender } from "../mutants/zab-recovery-mutants.ts";
 import { PRODUCTION } from "./zab/server/member.ts";
 import { MC1, ONE_CRASH } from "./zab/zab-checks.ts";
 import { zabModel } from "./zab/zab-model.ts";
@@ -77,13 +77,6 @@ s2 crashes
 s3 takes TRUNC(1.1) of s2
 s3 notices that s2 is gone
 `;
-
-/** It plans as Apache's leader does. Ours would send a SNAP in that run. */
-class TruncatingSender extends HistorySender {
-  constructor(...[link, options]: ConstructorParameters<typeof HistorySender>) {
-    super(link, { ...options, learnersEpoch: undefined });
-  }
-}
 
 test("after a truncation, a server votes with the epoch on its disk", () => {
   const model = zabModel({ bounds: MC1, everyTake: true, parts: { ...PRODUCTION, HistorySender: TruncatingSender } });

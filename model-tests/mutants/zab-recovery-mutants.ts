@@ -2,6 +2,7 @@
 
 import { type History, lastZxid } from "../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_EPOCH, type Zxid } from "../../spec/vocabulary.ts";
+import { HistorySender } from "../../src/server/replication/leader/history-sender.ts";
 import { Peer } from "../../src/server/replication/peer.ts";
 import { ModelDisk, type Recovered } from "../models/zab/server/model-disk.ts";
 import { ModelLog } from "../models/zab/server/model-log.ts";
@@ -27,6 +28,13 @@ class UnreplayedPeer extends Peer {
 /** M10: ignores a failed append and continues with the data in memory. */
 class LeakyDisk extends ModelDisk {
   static override readonly mayLoseAppends = true;
+}
+
+/** No bug: it plans as Apache's leader does, where ours answers a learner's second attempt with a SNAP. */
+export class TruncatingSender extends HistorySender {
+  constructor(...[link, options]: ConstructorParameters<typeof HistorySender>) {
+    super(link, { ...options, learnersEpoch: undefined });
+  }
 }
 
 /** M13: a snapshot gets its name before it is complete, and an incomplete one is loaded after a crash. */
@@ -114,7 +122,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   {
     name: "a log cannot be truncated",
     story: "The server waits for a leader that does not require a truncation, and there is none.",
-    parts: { Disk: UncutDisk },
+    parts: { Disk: UncutDisk, HistorySender: TruncatingSender },
     bounds: { epochs: 3 },
     killer: "L1 AllServersConverge",
     depth: 19,

@@ -1,7 +1,7 @@
 /** Z3, compiled to WebAssembly. */
 import { init, killThreads, type Z3_context, Z3_error_code, Z3_lbool } from "z3-solver";
 
-export interface Answer {
+interface Answer {
   readonly verdict: "sat" | "unsat" | "unknown";
   /** If the verdict is sat: the values of constants, by name. */
   readonly values: ReadonlyMap<string, string>;

@@ -23,6 +23,8 @@ export class Sessions {
   /** By history. */
   readonly expiries = new Map<number, number>();
   readonly numbers = new Map<SessionId, number>();
+  /** Until its upgrade is committed, a local session needs no lease. */
+  readonly everGlobal = new Set<SessionId>();
   isStopped = false;
 
   /** An assumption of the proof no longer holds. */
@@ -53,6 +55,7 @@ export class LeaseMapping {
     const { leases } = options.server.service;
     const send = leases.send.bind(leases);
     leases.send = (event) => {
+      if (event.type === "SESSION_REQUESTED") this.#forgetNewTimeouts();
       if (event.type !== "REPORT_CONFIRMED") return send(event);
       const state = LEASE_STATES[leases.state]!;
       const connections = [...options.server.service.connections()].filter((it) => this.#leased(it) !== undefined);
@@ -77,7 +80,7 @@ export class LeaseMapping {
     const tracker = server.member.primary?.tracker;
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
-    before(tracker, "touch", (id, timeoutMs) => this.#asLeader("touch", this.#numberOf(id, timeoutMs)));
+    before(tracker, "touch", (id) => this.#asLeader("touch", sessions.numbers.get(id)));
     const expire = tracker.expire.bind(tracker);
     tracker.expire = (nowMs) => {
       const expired = expire(nowMs);
@@ -123,11 +126,13 @@ export class LeaseMapping {
 
   /** The number of its session, if the connection is served under a lease. A new one gets its first lease here. */
   #leased(connection: ClientConnection): number | undefined {
-    const { database, member } = this.#options.server;
-    const { state, sessionId, timeoutMs } = connection;
-    if (!isServed[state] || !database.sessions.has(sessionId) || member.peer.matches("looking.readOnly"))
-      return undefined;
-    const x = this.#numberOf(sessionId, timeoutMs);
+    const { server, sessions } = this.#options;
+    const { peer } = server.member;
+    const { state, sessionId } = connection;
+    if (peer.hasTag("established") && server.database.sessions.has(sessionId)) sessions.everGlobal.add(sessionId);
+    const mayBeLocal = server.config.localSessionsEnabled && !sessions.everGlobal.has(sessionId);
+    if (!isServed[state] || mayBeLocal || peer.matches("looking.readOnly")) return undefined;
+    const x = sessions.numbers.get(sessionId);
     if (x !== undefined && !this.#leases.has(connection)) this.#lease("grantLease", connection);
     return x;
   }
@@ -146,12 +151,10 @@ export class LeaseMapping {
     actor.take(action, { l: actor.id, e: this.#epoch, x });
   }
 
-  #numberOf(id: SessionId, timeoutMs: number): number | undefined {
+  #forgetNewTimeouts(): void {
     const { numbers, timeoutsMs } = this.#options.sessions;
-    const x = numbers.get(id);
-    if (x === undefined || timeoutsMs[x] === timeoutMs) return x;
-    numbers.delete(id);
-    return undefined;
+    for (const { sessionId, timeoutMs } of this.#options.server.service.connections())
+      if (timeoutMs !== timeoutsMs[numbers.get(sessionId) ?? -1]) numbers.delete(sessionId);
   }
 
   /** The actor, after the time has advanced. */

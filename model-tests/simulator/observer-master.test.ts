@@ -275,3 +275,30 @@ test("an observer hears of a reconfig from its master, and becomes a voter by it
   expect(membership.quorum.voters).toEqual([1, 2, 3, 4]);
   expect(world.complaints()).toEqual([]);
 });
+
+test("an observer is not damaged when a master that lags truncates the snapshot from another one", async () => {
+  const world = new World({
+    seed: 1,
+    servers: 3,
+    observers: 1,
+    syncLimit: 5,
+    config: "observerMasterPort=2191\npreAllocSize=4",
+  });
+  const observer = world.server(4);
+  for (const id of [1, 2, 3]) world.server(id).start();
+  await world.until(() => world.serving().length === 3, 9000);
+  const zk = world.client({ servers: "s3:2181" });
+  await world.get(zk.create("/a", null));
+  await world.run(50);
+  world.network.stall("s3", "s1", 8000);
+  await world.get(zk.create("/b", null));
+  world.network.cut("s4", "s1");
+  observer.start();
+  await world.until(() => world.serving().includes(observer), 5000);
+  world.network.join("s4", "s1");
+  world.server(2).crash(false);
+  await world.run(15_000);
+  expect(observer.reports.map(({ data }) => data?.["code"])).toContain("TRUNC_BEYOND_LOG");
+  expect(observer.server!.counters.repairs).toBe(0);
+  expect(observer.server!.database.tree.get("/b")).toBeDefined();
+});

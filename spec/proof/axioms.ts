@@ -12,10 +12,10 @@ export type History = Term<"History">;
 
 // The names in all formulas. l is a leader or a candidate.
 export const [s, l, k] = [named("Server", "s"), named("Server", "l"), named("Server", "k")];
-export const [d, e, f] = [named("Epoch", "d"), named("Epoch", "e"), named("Epoch", "f")];
-export const [g, h, i] = [named("History", "g"), named("History", "h"), named("History", "i")];
+export const [d, e] = [named("Epoch", "d"), named("Epoch", "e")];
+export const [g, h] = [named("History", "g"), named("History", "h")];
 export const q = named("Servers", "q");
-const p = named("Servers", "p");
+const [f, i, p] = [named("Epoch", "f"), named("History", "i"), named("Servers", "p")];
 
 export const epoch0 = constant("epoch0", [], "Epoch")();
 export const atMost = constant("atMost", [d, e], "Bool");

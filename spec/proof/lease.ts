@@ -39,7 +39,7 @@ const CLIENT_WAITS = 2 / 3;
 export const x = named("Session", "x");
 const t = named("Time", "t");
 
-export const timeout = constant("timeout", [x], "Time");
+const timeout = constant("timeout", [x], "Time");
 /** Whether the last txn of h is a closeSession that no client has asked for, and of which session. */
 export const isExpiry = constant("isExpiry", [h], "Bool");
 export const sessionOf = constant("sessionOf", [h], "Session");

@@ -3,7 +3,8 @@
  * High-performance broadcast for primary-backup systems" (DSN 2011). zab.proof.ts says what is proved about it.
  *
  * Every write to a disk is an action of its own, and a server can crash between any two actions. A message is a fact
- * that its sender records. Its receiver may act on it at any later time, or never. Any server may try to lead any epoch.
+ * that its sender records. Its receiver may act on it at any later time, or never, except that a new synchronization
+ * ends the connection before it. Any server may try to lead any epoch.
  */
 import {
   atMost,

@@ -27,6 +27,8 @@ export type Cut =
 export interface RecoveryInput {
   /** TRUNC: remove everything after this zxid. null = a normal start. */
   readonly truncateTo: Zxid | null;
+  /** The TRUNC is for an observer. It has acknowledged nothing, so it may lose more than its master asks for. */
+  readonly observes?: true;
   /** false for a standalone server, which has no epoch files. */
   readonly epochFiles: boolean;
   readonly autoCreate: boolean;
@@ -254,6 +256,7 @@ export const recoverySetup = setup({
       context.mayRepair && event.type === "DISK_FAILED" && event.failure.code === "EIO",
     logTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
     cutsTooMuch: ({ context, event }) =>
+      !context.observes &&
       event.type === "REPLAYED" &&
       event.lastZxid < (context.truncateTo ?? NO_ZXID) &&
       event.cuts.some(({ kind }) => kind === "removeSnapshot"),

@@ -182,7 +182,7 @@ export const recoveryMachine = recoverySetup.createMachine({
                 actions: assign({ damage: ({ event }) => logTooShort(event) }),
               },
               {
-                description: "Only Apache's leader asks for that. With less than it had, the server must not vote.",
+                description: "Only Apache's leader asks a voter for that. With less than it had, it must not vote.",
                 guard: "cutsTooMuch",
                 target: "doubting",
                 actions: assign({ damage: ({ context }) => snapshotNotCut(context) }),

@@ -17,9 +17,10 @@ interface StorageContext {
   readonly badRounds: number;
 }
 
-interface RecoveryOrder {
+export interface RecoveryOrder {
   /** TRUNC: remove everything after this zxid. */
   readonly truncateTo: Zxid | null;
+  readonly observes?: true;
   /** Whether damaged files are set aside. */
   readonly setsAside: boolean;
 }
@@ -82,7 +83,11 @@ const recover = {
   target: "recovering",
   actions: {
     type: "recovery.start",
-    params: ({ event: { truncateTo, setsAside } }: { event: RecoveryOrder }) => ({ truncateTo, setsAside }),
+    params: ({ event: { truncateTo, setsAside, observes } }: { event: RecoveryOrder }) => ({
+      truncateTo,
+      setsAside,
+      ...(observes && { observes }),
+    }),
   },
 } as const;
 

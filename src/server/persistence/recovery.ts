@@ -39,7 +39,7 @@ const AREA_OF = { removeSnapshot: "snap", removeLeftover: "snap", removeLog: "lo
 const UNFINISHED_EPOCH = "currentEpoch.tmp";
 
 /** What this run is for. */
-export type RecoveryTask = Pick<RecoveryInput, "truncateTo" | "mayRepair" | "damage" | "setsAside">;
+export type RecoveryTask = Pick<RecoveryInput, "truncateTo" | "observes" | "mayRepair" | "damage" | "setsAside">;
 
 export interface RecoveryOptions {
   readonly disk: DiskClient;

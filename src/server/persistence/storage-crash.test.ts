@@ -3,7 +3,6 @@
  * appears, and the tree is exactly that of the surviving txns.
  */
 import fc from "fast-check";
-import { snapshotsOf } from "./file-names.ts";
 import { expect, test } from "vitest";
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
@@ -15,6 +14,7 @@ import {
   type TestTxn,
   treeAfter,
 } from "../../testing/support/storage-harness.ts";
+import { snapshotsOf } from "./file-names.ts";
 import type { EpochKind } from "./storage-facts.ts";
 
 type Op =

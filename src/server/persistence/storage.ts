@@ -10,6 +10,7 @@ import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import {
   MOST_REPAIRS,
+  type RecoveryOrder,
   type StorageEffect,
   type StorageEvent,
   type StorageJob,
@@ -204,8 +205,8 @@ export class Storage {
   }
 
   /** TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the disk. */
-  truncate(zxid: Zxid): void {
-    this.#send({ type: "RECOVER", truncateTo: zxid, setsAside: false });
+  truncate(zxid: Zxid, { observes = false } = {}): void {
+    this.#send({ type: "RECOVER", truncateTo: zxid, setsAside: false, ...(observes && { observes }) });
   }
 
   /**
@@ -414,8 +415,10 @@ export class Storage {
   #perform(effect: StorageEffect): void {
     const { config, report } = this.#options;
     switch (effect.type) {
-      case "recovery.start":
-        return this.#recover(effect.truncateTo, effect.setsAside);
+      case "recovery.start": {
+        const { type: _, ...order } = effect;
+        return this.#recover(order);
+      }
       case "history.replace":
         // The cut is not cancelled: it holds the log, for which a recovery waits.
         run(this.#cutLog(), () => this.#log.release(), this.#failed);
@@ -456,7 +459,8 @@ export class Storage {
 
   // ---- the jobs
 
-  #recover(truncateTo: Zxid | null, setsAside: boolean): void {
+  #recover(order: RecoveryOrder): void {
+    const { truncateTo, setsAside } = order;
     const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
     const sinceMs = environment.monotonicMs();
     this.#committed = NO_ZXID;
@@ -489,7 +493,7 @@ export class Storage {
       failed: (failure) => this.#fail(failure),
     };
     const { damage } = this.#chart.context;
-    new Recovery(options, { truncateTo, setsAside, mayRepair: mayRepair?.() ?? false, damage }).start();
+    new Recovery(options, { ...order, mayRepair: mayRepair?.() ?? false, damage }).start();
   }
 
   /** Waits until no write is under way or pending. Never ends after a failure. */

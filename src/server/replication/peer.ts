@@ -163,7 +163,7 @@ export class Peer {
         state.committedLog.clear();
         // The new tree may not contain what clients have read, or the nodes they watch.
         clients.close();
-        return log.truncate(effect.zxid);
+        return log.truncate(effect.zxid, { observes: this.chart.matches("observing") });
       case "snapshot.receive":
         if (this.#keepsHistory(effect.zxid)) return;
         state.committedLog.clear();

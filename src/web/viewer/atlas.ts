@@ -16,7 +16,7 @@ export interface Atlas {
 /** Lines of a file, from 1, with both ends. */
 export type Place = readonly [file: string, first: number, last: number];
 
-export interface ProvedAction {
+interface ProvedAction {
   readonly about: string;
   /** As sentences. */
   readonly guards: readonly string[];

@@ -290,6 +290,20 @@ describe("after a leader's SNAP", () => {
     expect(server.restarted().treeState).toBe(server.treeState);
   });
 
+  test("a crash while later snapshots from other leaders are replaced leaves the newest or the new one", () => {
+    const found = new Set<unknown>();
+    for (let steps = 0, over = false; !over; steps++) {
+      const server = StorageHarness.fresh();
+      for (const zxid of [60, 70, 50]) {
+        server.settle();
+        receive(server, zxid);
+      }
+      for (let taken = 0; taken < steps && !over; taken++) over = !server.disk.step();
+      found.add(server.restarted().lastZxid);
+    }
+    expect([...found]).toEqual([70, 50]);
+  });
+
   test("a crash while the log is truncated leaves a history without gaps", () => {
     for (let steps = 0, over = false; !over; steps++) {
       const server = StorageHarness.fresh();
