@@ -19,21 +19,20 @@ import { filesOn } from "./simulated-machine.ts";
 const SESSION_MS = 300;
 const SETTINGS = {
   preAllocSize: [4],
-  commitLogCount: [1, 3, 500],
+  commitLogCount: [1, 1, 3, 500],
   snapCount: [10, 1000],
   "zoetrope.suspectAfter": [0, 0, 0, 150],
 };
 
 /** Each run has a pace and its own faults (swarm testing). Sessions and leases run out only under a leader that lasts. */
 const PACES = [
-  { longestMs: 20, rounds: 100, always: /power/, sometimes: /./ },
-  { longestMs: 100, rounds: 80, always: /power|wrong/, sometimes: /./ },
-  { longestMs: 100, rounds: 80, always: /txn|broken/, sometimes: /./ },
-  { longestMs: 100, rounds: 100, always: /outage/, sometimes: /broken/ },
-  { longestMs: 100, rounds: 100, always: /outage/, sometimes: /txn|wrong/ },
-  { longestMs: 100, rounds: 80, always: /damage|broken/, sometimes: /power|kill/ },
-  { longestMs: 2 * SESSION_MS, rounds: 20, always: /pause|silent/, sometimes: /stalled link/ },
-  { longestMs: 1.5 * SESSION_MS, rounds: 30, always: /pause|silent/, sometimes: /link|isolation|transfer/ },
+  { longestMs: 20, rounds: 60, always: /power/, sometimes: /./ },
+  { longestMs: 60, rounds: 40, always: /power|wrong/, sometimes: /./ },
+  { longestMs: 30, rounds: 60, always: /disk|broken/, sometimes: /txn|stalled link/ },
+  { longestMs: 100, rounds: 40, always: /outage/, sometimes: /broken|txn|wrong/ },
+  { longestMs: 60, rounds: 60, always: /damage|broken/, sometimes: /power|kill/ },
+  { longestMs: SESSION_MS, rounds: 20, always: /silent/, sometimes: /stalled link/ },
+  { longestMs: 1.5 * SESSION_MS, rounds: 20, always: /pause/, sometimes: /silent|link|isolation|transfer/ },
 ];
 
 /** A fault often waits until a server enters one of these. */
@@ -44,16 +43,16 @@ type Fault = (run: Churn, server: SimServer, forMs: number) => unknown;
 
 const FAULTS: Readonly<Record<string, Fault>> = {
   "power failure": (run, server, forMs) => run.crash(server, true, forMs),
-  "power failure after a txn that nobody gets": (run, server, forMs) => {
-    run.disconnect(server);
-    propose(server);
-    run.world.clock.after(2, () => run.crash(server, true, forMs));
+  "power failure after a txn that nobody gets": async (run, server, forMs) => {
+    await run.proposeAlone(server);
+    run.crash(server, true, forMs);
   },
-  "outage, after which only a quorum starts": (run, _, forMs) => {
+  "outage, after which only a quorum starts": async (run, server, forMs) => {
     const { servers } = run.world;
-    for (const server of servers) server.crash(true);
-    for (const [at, server] of run.random.shuffled(servers).entries())
-      run.restart(server, 2 * at < servers.length ? 0 : 20 + 3 * forMs);
+    if (server.server?.member.primary) await run.proposeAlone(server);
+    for (const other of servers) other.crash(true);
+    for (const [at, other] of run.random.shuffled(servers).entries())
+      run.restart(other, 2 * at < servers.length ? 0 : 60 + 3 * forMs);
   },
   kill: (run, server, forMs) => run.crash(server, false, forMs),
   damage: (run, _, forMs) => {
@@ -102,7 +101,7 @@ function propose(machine: SimServer): void {
 
 /** @returns the first wrong step; null if there is none */
 export function churn(seed: number, tell: (line: string) => void = () => {}): Promise<string | null> {
-  return new Churn(seed, tell).play();
+  return new Churn(seed, tell).play(PACES[seed % PACES.length]!);
 }
 
 class Churn {
@@ -146,7 +145,7 @@ class Churn {
     this.random = random;
     this.fragile = random.shuffled(world.servers).slice(0, world.servers.length >> 1);
     this.tell = (line) => tell(`${world.clock.nowMs.toFixed(2).padStart(9)} ms  ${line}`);
-    this.#prefersSnapshots = random.chance(0.5);
+    this.#prefersSnapshots = random.chance(0.7);
     this.#refinement = new Refinement({
       voters: world.servers.map(({ id }) => id),
       nowMs: () => world.clock.nowMs,
@@ -156,25 +155,29 @@ class Churn {
     });
   }
 
-  async play(): Promise<string | null> {
+  async play(pace: (typeof PACES)[number]): Promise<string | null> {
     const { world, random } = this;
-    const { longestMs, rounds, always, sometimes } = random.pick(PACES);
+    const { longestMs, rounds, always, sometimes } = pace;
     const faults = Object.keys(FAULTS).filter(
       (name) => always.test(name) || (sometimes.test(name) && random.chance(0.35)),
     );
-    const favoured = random.shuffled(AIMS.filter((state) => state.includes("following.synchronization"))).slice(0, 2);
+    // Most can go wrong between a history and its currentEpoch.
+    const favoured = [
+      random.pick(AIMS),
+      random.pick(AIMS.filter((state) => /loggingHistory|persistingCurrent/.test(state))),
+    ];
     for (const server of world.servers) this.#start(server);
     for (let round = 0; round < rounds && this.#failure === null; round++) {
-      const aims = random.pick([[], favoured, favoured, [random.pick(AIMS)]]);
+      const aims = random.pick([[], [], favoured, favoured, [random.pick(AIMS)]]);
       const aimed = () => aims.map((state) => this.#entered.get(state)).find(Boolean);
       this.#entered.clear();
       await this.#until(() => this.#entered.size > 0 && aimed() !== undefined, random.next() * longestMs);
       for (const server of world.serving()) if (random.chance(0.6)) this.#request(server);
       await this.#until(() => false, random.pick([0, 1, 4]) * this.#diskMs * random.next());
-      const server = aimed() ?? (random.chance(0.5) ? world.leader() : undefined) ?? random.pick(world.servers);
+      const server = aimed() ?? (random.chance(0.6) ? world.leader() : undefined) ?? random.pick(world.servers);
       const [fault, forMs] = [random.pick(faults), random.pick([0, 0.2, 1, 3]) * longestMs * random.next()];
       this.tell(`>>> ${fault} at ${server.name} for ${forMs.toFixed(1)} ms`);
-      FAULTS[fault]!(this, server, forMs);
+      await FAULTS[fault]!(this, server, forMs);
     }
     return this.#failure;
   }
@@ -188,6 +191,12 @@ class Churn {
 
   disconnect({ name }: SimServer): void {
     for (const other of this.world.servers) this.world.network.reset(name, other.name);
+  }
+
+  async proposeAlone(server: SimServer): Promise<void> {
+    this.disconnect(server);
+    propose(server);
+    await this.#until(() => false, 2 * this.#diskMs);
   }
 
   favour(server: SimServer, forMs: number): void {

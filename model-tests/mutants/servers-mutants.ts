@@ -527,8 +527,8 @@ export const SERVERS_DELETIONS: readonly Deletion[] = [
     before: "{ round: this.#roundsWanted, complete }",
     after: "{ round: this.#roundsStarted, complete }",
     bounds: DEPOSED_LEASE,
-    killer: "ConnectedMeansAlive",
-    faults: 2,
+    killer: REFINEMENT,
+    faults: 0,
   },
   {
     name: "a client without ephemeral nodes is answered without a lease",

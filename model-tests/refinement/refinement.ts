@@ -69,7 +69,7 @@ export class Refinement {
       ...{ histories: this.#histories, rules: this.#rules, sessions: this.#sessions, latest: this.#latest },
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
-        machine.isExempt = state === "observing";
+        machine.isExempt = state === "observing" || server.member.peer.context.kind === "observer";
       },
     });
   }
