@@ -18,6 +18,8 @@ import type { QuorumRules } from "./quorum-rules.ts";
 import type { TheoremWatch } from "./theorem-watch.ts";
 import type { ZabMapping } from "./zab-mapping.ts";
 
+const ROLES = ["looking", "leading", "following", "observing"] as const;
+
 export interface ProbeOptions extends LeaseMappingOptions {
   readonly zab: ZabMapping;
   readonly histories: Histories;
@@ -26,7 +28,7 @@ export interface ProbeOptions extends LeaseMappingOptions {
   /** Of all servers. */
   readonly latest: { establishedEpoch: number };
   /** The peer chart has entered one of these states. */
-  entered(state: "looking" | "observing"): void;
+  entered(state: (typeof ROLES)[number]): void;
 }
 
 const COMMITS: readonly number[] = [
@@ -90,7 +92,7 @@ export class ProcessProbe {
     const enters = (state: Parameters<typeof peer.matches>[0]) =>
       peer.matches(state) && !peerStates.matches(from, state);
     const gains = (tag: Parameters<typeof peer.hasTag>[0]) => peer.hasTag(tag) && !peerStates.hasTag(from, tag);
-    for (const state of ["looking", "observing"] as const) if (enters(state)) entered(state);
+    for (const state of ROLES) if (enters(state)) entered(state);
     if (enters("looking")) zab.looks();
     // A damaged server leaves its files alone, so they may have writes of an earlier process that are not synced.
     if (enters("looking") && !peer.context.damaged) claims.settled();

@@ -31,7 +31,7 @@ interface Machine {
   readonly zab: ZabMapping;
   readonly claims: ChartClaims;
   readonly files: DurableFiles;
-  /** Whether its disk may change in any way until it next looks for a leader. */
+  /** Whether its disk may change in any way, until it next votes or follows. */
   isExempt: boolean;
 }
 
@@ -69,7 +69,8 @@ export class Refinement {
       ...{ histories: this.#histories, rules: this.#rules, sessions: this.#sessions, latest: this.#latest },
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
-        machine.isExempt = state === "observing" || server.member.peer.context.kind === "observer";
+        machine.isExempt =
+          state === "observing" || (state === "looking" && server.member.peer.context.kind === "observer");
       },
     });
   }
