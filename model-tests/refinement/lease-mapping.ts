@@ -61,8 +61,9 @@ export class LeaseMapping {
       const connections = [...options.server.service.connections()].filter((it) => this.#leased(it) !== undefined);
       send(event);
       options.claims.during(leaseRenewalMachine, state, event.type, () => {
+        // A server that makes a lease older only uses less of it.
         for (const connection of connections)
-          if (connection.lease.fromMs !== this.#leases.get(connection)) this.#lease("renewLease", connection);
+          if (connection.lease.fromMs > this.#leases.get(connection)!) this.#lease("renewLease", connection);
       });
     };
   }
