@@ -10,13 +10,12 @@ import { inCheckout } from "./src/testing/support/checkout.ts";
 const PROJECTS = {
   /** Transcripts, saved regressions, generated paths, small searches, and one run of real processes. */
   core: [
-    "model-tests/{scenarios,checker,mutants}/*.test.ts",
+    "model-tests/{scenarios,checker}/*.test.ts",
     "model-tests/conformance/paths/{paths,recovery}.test.ts",
     "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
     "linearizability/simulation/regressions.test.ts",
     "linearizability/checker/end-to-end.test.ts",
-    "linearizability/planted-faults/*.test.ts",
   ],
   /** Tests that need processes, a browser, other software or Linux. */
   system: [

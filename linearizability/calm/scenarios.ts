@@ -1,6 +1,7 @@
 /** Faults that last, and under which an ensemble should stay calm. They run on processes and in the simulator. */
+
+import type { Disturbance } from "../../src/testing/host/wire.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Disturbance } from "../cluster/network/wire.ts";
 import type { Machine, PeerPort, Testbed } from "../cluster/testbed.ts";
 
 interface Stage {

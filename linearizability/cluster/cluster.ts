@@ -86,6 +86,10 @@ export class Cluster extends Ensemble implements Testbed {
     return this.servers;
   }
 
+  get repairsItself(): boolean {
+    return this.#options.kind === "zoetrope";
+  }
+
   get quorum(): number {
     return Math.floor(this.servers.length / 2) + 1;
   }

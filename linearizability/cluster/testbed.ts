@@ -4,8 +4,8 @@
  */
 import { setTimeout as wait } from "node:timers/promises";
 import type { ClientWorld } from "../../src/client/io.ts";
+import type { Wire } from "../../src/testing/host/wire.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { Wire } from "./network/wire.ts";
 
 export interface Time {
   /** Monotonic. */
@@ -122,6 +122,8 @@ export const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
 
 export interface Testbed {
   readonly time: Time;
+  /** Whether a server with damaged files needs no operator. */
+  readonly repairsItself: boolean;
   /** A clock for time limits, which does not advance while the servers wait for a processor. */
   patienceMs(): number;
   readonly servers: readonly Machine[];

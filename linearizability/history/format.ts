@@ -83,6 +83,8 @@ export const RunManifest = S.Struct({
   tickTimeMs: Count,
   /** In bytes, if the run set it. */
   juteMaxBuffer: S.optional(Count),
+  /** The servers' settings. Without them, or without logs, NOAUTH and QUOTAEXCEEDED are believed. */
+  access: S.optional(S.Struct({ skipAcl: S.Boolean, enforceQuota: S.Boolean })),
   /** What a run must reach to count as evidence. Omitted floors are not required. */
   floors: Floors,
 });

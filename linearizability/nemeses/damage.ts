@@ -10,7 +10,7 @@ import type { DataFiles, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
-/** Time in ms for a damaged server to start serving; after that it gets an empty directory. */
+/** Time in ms for a damaged server of Apache to start serving; after that it gets an empty directory. */
 const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 /** The excuse of a server with damage that it need not notice. */
@@ -37,7 +37,7 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       context.point([member.id], `server ${member.id}: ${done ?? "nothing to damage"}`);
       await context.hold(context.random.int(100, 1500));
       member.start();
-      if (await serves(context, member, PATIENCE_MS)) return;
+      if (context.cluster.repairsItself || (await serves(context, member, PATIENCE_MS))) return;
       // Apache ZooKeeper refuses to start with these files, and the operator replaces them by an empty directory.
       context.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
       await member.kill();
@@ -232,7 +232,7 @@ const unreadableEpoch: Damage = (files, random) => {
 };
 
 /** Does some damage that a server must notice before it matters, and describes it. */
-export function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
+function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
   const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
   return random.pick(isRunning ? anyTime : [...anyTime, erasedLogEnd])(files, random) ?? "nothing to damage";
 }

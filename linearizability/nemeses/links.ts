@@ -1,6 +1,6 @@
 /** Faults of links: slow, uneven, silent, or broken in the middle of a message. */
 
-import type { Disturbance } from "../cluster/network/wire.ts";
+import type { Disturbance } from "../../src/testing/host/wire.ts";
 import type { Lift, Route } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";

@@ -44,8 +44,6 @@ export interface NemesisContextOptions {
   readonly say: (text: string) => void;
   /** The server to strike, whatever its role; default: the nemesis chooses. */
   readonly aim?: Machine | undefined;
-  /** Called just before a fault hits these servers. */
-  readonly hits?: (targets: readonly number[]) => void;
 }
 
 /** Context of one strike. */
@@ -85,7 +83,6 @@ export class NemesisContext {
   ): Promise<void> {
     const { recorder, nemesis, say } = this.#options;
     const fault = recorder.nextFault(nemesis);
-    this.#options.hits?.(targets);
     recorder.fault({ fault, nemesis, action: "inject", targets, detail });
     say(`${nemesis}: ${detail}`);
     try {
@@ -101,7 +98,6 @@ export class NemesisContext {
   /** Records a fault that cannot be healed. */
   point(targets: readonly number[], detail: string): void {
     const { recorder, nemesis, say } = this.#options;
-    this.#options.hits?.(targets);
     recorder.fault({ fault: recorder.nextFault(nemesis), nemesis, action: "point", targets, detail });
     say(`${nemesis}: ${detail}`);
   }

@@ -62,6 +62,22 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
       );
   },
   (zk, run) => {
+    const plain = zk.setAcl.bind(zk);
+    const result = (stat: Stat) => ({ stat: statRecord(stat) });
+    zk.setAcl = (path, acl, version = -1) =>
+      run("setACL", { path, acl, version }, () => plain(path, acl, version), result);
+  },
+  (zk, run) => {
+    const plain = zk.getAcl.bind(zk);
+    zk.getAcl = (path) =>
+      run(
+        "getACL",
+        { path },
+        () => plain(path),
+        ({ acl, stat }) => ({ acl, stat: statRecord(stat) }),
+      );
+  },
+  (zk, run) => {
     const plain = zk.multi.bind(zk);
     zk.multi = (ops) =>
       run(

@@ -196,6 +196,7 @@ function manifest({ plan, directory }: RunOptions, settings: Settings): RunManif
     nemeses: plan.nemeses,
     tickTimeMs: TICK_MS,
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
+    access: { skipAcl: settings["skipACL"] === "yes", enforceQuota: settings["enforceQuota"] === "true" },
     floors: plan.floors,
   };
 }

@@ -37,13 +37,13 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
 };
 
 /**
- * Three workloads share an ensemble: together they produce enough load, and each remains small enough for the search.
+ * A few workloads share an ensemble: together they produce enough load, and each remains small enough for the search.
  */
 const GROUPS: readonly (readonly string[])[] = [
   ["register", "set", "queue"],
   ["lock", "election", "bank"],
   ["watch", "pipeline", "sessions"],
-  ["register", "containers", "read-only"],
+  ["register", "containers", "permissions", "read-only"],
   ["register", "limits"],
 ];
 /** Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what they need. */

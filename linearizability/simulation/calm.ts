@@ -18,12 +18,12 @@ async function simulated(scenario: Scenario, seed: number, ...settings: string[]
     ...{ seed, time, recorder: new Recorder(time), voters: seed % 2 === 1 ? 3 : 5, observers: 0 },
     ...{ prefersSnapshots: false, sliceBytes: null, networkMs: 1, diskMs: 2 },
     settings: [...Object.entries(USUAL_LIMITS).map((pair) => pair.join("=")), "preAllocSize=64", ...settings],
-    entered: () => {},
     logged: process.env["CALM_LOG"]
       ? (line) => process.stderr.write(`${Math.round(time.nowMs())} ${line}\n`)
       : undefined,
     traced: undefined,
   });
+  cluster.disturb();
   cluster.disks.slow = async (server: SimulatedMachine, ms) => server.slowSyncs(ms);
   for (const server of cluster.servers) server.start();
   const measurement = measure(cluster, scenario, seed, FAULT_MS);
@@ -32,7 +32,7 @@ async function simulated(scenario: Scenario, seed: number, ...settings: string[]
     hasEnded = true;
   });
   assert(await time.runUntil(() => hasEnded, 10 * FAULT_MS), "The run does not end.");
-  assert.deepEqual(cluster.monitor.failures, []);
+  assert.deepEqual(cluster.oracle.verdict.failures, []);
   return measurement;
 }
 

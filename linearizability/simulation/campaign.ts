@@ -1,99 +1,146 @@
-/** Many simulated runs on all cores, and what they have reached together. */
+/** The guided search: many runs on all cores. Some are new, and the others branch off where a run has reached something rare. */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { AIMABLE, STATES, scheduleOf } from "./schedule.ts";
+import type { AnyStateNode } from "xstate";
+import { charts } from "../../spec/charts.ts";
+import { Random } from "../../src/testing/random.ts";
+import type { Moment } from "./coverage.ts";
+import { mutated, scheduleOf } from "./generate.ts";
+import { EXCUSES, excuseName } from "./oracle/excuses.ts";
+import { REQUEST_NAMES } from "./oracle/messages.ts";
+import { RULES } from "./oracle/rules.ts";
+import { ACT_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
-/** Of so many seeds, an aiming campaign runs the one whose strikes wait for the least seen pairs. */
-const CANDIDATES = 4;
-/** A run takes about a second. */
-const LONGEST_RUN_MS = 300_000;
+/** A run takes a twentieth of a second, and seldom more than two. */
+const LONGEST_RUN_MS = 60_000;
+/** Before so many runs, nothing is known to be rare. */
+const FIRST_RUNS = 60;
+const GUIDED_SHARE = 0.35;
+/** Of so many combinations, a run branches off at the one that has cost least so far. */
+const CANDIDATES = 12;
 
 export interface CampaignOptions {
   readonly from: number;
-  /** With a number, exactly so many consecutive seeds are run. Otherwise the campaign chooses, until `forMs` is over. */
-  readonly seeds: number | undefined;
-  readonly forMs: number;
   readonly threads: number;
+  readonly isGuided: boolean;
   /** See `scheduleOf`. */
   readonly focus: string | undefined;
-  /** Called after each run. Returns whether to go on. */
-  ran(seed: number, outcome: Outcome): boolean;
+  /** Called before each run, with the number of those that have begun. */
+  goesOn(runs: number): boolean;
+  /** `seed`: null if the schedule is a changed one. */
+  failed(schedule: Schedule, seed: number | null, outcome: Outcome): void;
+}
+
+/** A combination of chart states, with the cheapest run that has reached it. */
+interface Find {
+  schedule: Schedule;
+  moment: Moment;
+  events: number;
+  runs: number;
 }
 
 export class Campaign {
   runs = 0;
-  readonly counts = { steps: 0, operations: 0, faults: 0, givenUp: 0, leaderChanges: 0, simulatedMs: 0 };
-  /** By "state × nemesis": in how many runs a fault has hit a server in this state, and how many have waited for that. */
-  readonly #hit = new Map<string, number>();
-  readonly #awaited = new Map<string, number>();
-  readonly #entered = new Set<string>();
+  readonly counts = new Map<string, number>();
+  readonly finds: Find[] = [];
+  readonly #byHash = new Map<number, Find>();
+  readonly #states = new Set<string>();
 
-  async run({ from, seeds, forMs, threads, focus, ran }: CampaignOptions): Promise<void> {
-    const untilMs = performance.now() + forMs;
+  /** With one thread, the first seed decides all runs. */
+  async run({ from, threads, isGuided, focus, goesOn, failed }: CampaignOptions): Promise<void> {
+    const random = Random.of(from, "campaign");
     let next = from;
-    let goesOn = true;
     const work = async (): Promise<void> => {
-      const worker = new Worker(new URL("./worker.js", import.meta.url), {
-        workerData: focus,
-        resourceLimits: { maxYoungGenerationSizeMb: 96 },
-      });
-      while (goesOn && (seeds === undefined ? performance.now() < untilMs : next < from + seeds)) {
-        const seed = this.#choose(
-          Array.from({ length: seeds === undefined ? CANDIDATES : 1 }, () => next++),
-          focus,
-        );
-        worker.postMessage(seed);
+      let worker: Worker | null = null;
+      while (goesOn(this.runs)) {
+        const seed =
+          ++this.runs > FIRST_RUNS && isGuided && this.finds.length > 0 && random.chance(GUIDED_SHARE) ? null : next++;
+        const schedule = seed === null ? this.#branch(random) : scheduleOf(seed, { focus });
+        worker ??= new Worker(new URL("./worker.js", import.meta.url), {
+          resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },
+        });
+        worker.postMessage(schedule);
         const [outcome] = (await once(worker, "message", { signal: AbortSignal.timeout(LONGEST_RUN_MS) }).catch(
-          (cause: unknown) => {
-            goesOn = false;
-            void worker.terminate();
-            throw new Error(`The run with the seed ${seed} has broken off, or hangs`, { cause });
+          (error: Error) => {
+            void worker!.terminate();
+            worker = null;
+            return [brokenOff(error)];
           },
         )) as [Outcome];
-        this.#add(outcome);
-        goesOn = ran(seed, outcome) && goesOn;
+        this.#add(schedule, outcome);
+        if (outcome.failures.length > 0) failed(schedule, seed, outcome);
       }
-      worker.postMessage(null);
-      await once(worker, "exit");
+      await worker?.terminate();
     };
-    await Promise.all(Array.from({ length: Math.min(threads, seeds ?? threads) }, work));
+    await Promise.all(Array.from({ length: threads }, work));
   }
 
-  /** The states that no server has entered. */
-  get unreachedStates(): string[] {
-    return STATES.filter((state) => !this.#entered.has(state));
+  /** By kind: what has not occurred in any run. */
+  get missing(): Record<string, string[]> {
+    const absent = (names: readonly string[]) => names.filter((name) => !this.counts.has(name));
+    return {
+      rules: absent(Object.keys(RULES)),
+      "successful requests": REQUEST_NAMES.filter((name) => !this.counts.has(`${name} OK`)),
+      acts: absent(ACT_NAMES),
+      excuses: absent(EXCUSES.map(excuseName)),
+      states: STATES.filter((state) => !this.#states.has(state)),
+    };
   }
 
-  /** By state that was entered: the nemeses that have never hit a server in it. */
-  get unreachedPairs(): [state: string, nemeses: string[]][] {
-    return STATES.filter((state) => this.#entered.has(state))
-      .map((state): [string, string[]] => [state, AIMABLE.filter((name) => !this.#hit.has(`${state} × ${name}`))])
-      .filter(([, nemeses]) => nemeses.length > 0);
+  #branch(random: Random): Schedule {
+    const cost = ({ runs, events }: Find) => runs * events;
+    const find = Array.from({ length: CANDIDATES }, () => random.pick(this.finds)).reduce((a, b) =>
+      cost(b) < cost(a) ? b : a,
+    );
+    return mutated(find.schedule, find.moment, random);
   }
 
-  #choose(seeds: readonly number[], focus: string | undefined): number {
-    const rated = seeds.map((seed) => {
-      const pairs = scheduleOf(seed, focus).strikes.flatMap(({ when, nemesis }) =>
-        when ? [`${when.state} × ${nemesis}`] : [],
-      );
-      // A pair that many runs have waited for in vain may be impossible.
-      const worth = (pair: string) => 1 / (1 + (this.#hit.get(pair) ?? 0) + (this.#awaited.get(pair) ?? 0) / 4);
-      return { seed, pairs, worth: pairs.reduce((sum, pair) => sum + worth(pair), 0) / Math.max(1, pairs.length) };
-    });
-    const { seed, pairs } = rated.reduce((best, other) => (other.worth > best.worth ? other : best));
-    count(this.#awaited, pairs);
-    return seed;
-  }
-
-  #add({ counts, pairs, states }: Outcome): void {
-    this.runs++;
-    for (const key of Object.keys(counts) as (keyof typeof counts)[]) this.counts[key] += counts[key];
-    count(this.#hit, pairs);
-    for (const state of states) this.#entered.add(state);
+  #add(schedule: Schedule, { counts, states, combinations, events, failures }: Outcome): void {
+    for (const [key, count] of counts) this.counts.set(key, (this.counts.get(key) ?? 0) + count);
+    for (const state of states) this.#states.add(state);
+    for (const [hash, moment] of failures.length > 0 ? [] : combinations) {
+      const find = this.#byHash.get(hash) ?? { schedule, moment, events, runs: 0 };
+      if (find.runs++ === 0) {
+        this.#byHash.set(hash, find);
+        this.finds.push(find);
+      } else if (events < find.events) Object.assign(find, { schedule, moment, events });
+    }
   }
 }
 
-function count(counts: Map<string, number>, keys: readonly string[]): void {
-  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
+export const BROKEN_OFF = "RunEnds";
+
+function brokenOff(error: Error): Outcome {
+  const detail =
+    error.name === "AbortError" ? `The run is in a loop, after ${LONGEST_RUN_MS / 1000} s.` : String(error);
+  return {
+    failures: [{ name: BROKEN_OFF, detail }],
+    counts: new Map(),
+    combinations: new Map(),
+    states: new Set(),
+    steps: 0,
+    events: 0,
+  };
 }
+
+/** These charts take their steps outside the server's trace. */
+const UNTRACED = [
+  "login",
+  "session",
+  "server-connection",
+  "client-connection",
+  "forwarded-write",
+  "lease-renewal",
+  "contender",
+];
+
+/** Without the states that a chart only passes through within a step. */
+function leavesOf({ states, always, path }: AnyStateNode): string[] {
+  if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
+  return Object.keys(states).length === 0 ? [path.join(".")] : Object.values(states).flatMap(leavesOf);
+}
+
+const STATES: readonly string[] = charts
+  .filter(({ machine }) => !UNTRACED.includes(machine.id))
+  .flatMap(({ machine }) => leavesOf(machine.root).map((leaf) => `${machine.id}: ${leaf}`));

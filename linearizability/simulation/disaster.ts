@@ -48,7 +48,7 @@ export class Disaster {
     }
   }
 
-  /** Returns a sentence about what has gone wrong; null if nothing has. */
+  /** Returns what has gone wrong; null if nothing has. */
   async strike(): Promise<string | null> {
     const cluster = this.#cluster;
     const { time, servers } = cluster;
@@ -68,7 +68,7 @@ export class Disaster {
     while ((this.#source.process.server?.storage.durable ?? 0) < old.lastZxid && time.nowMs() < waitsUntilMs)
       await time.sleep(10);
     await this.#backup.pass();
-    const committed = cluster.monitor.ghost.txns();
+    const committed = cluster.oracle.ledger.txns();
 
     // The ensemble goes on for some epochs, of which the backup knows nothing.
     for (let kills = this.#random.int(0, 3); kills > 0; kills--) {
@@ -88,9 +88,9 @@ export class Disaster {
     const { database, mayLackEphemerals } = await backup.treeAt(restored);
     if (mayLackEphemerals) for (const one of [database, expected]) removeEphemerals(one, restored);
     if (restored <= committed.at(-1)!.zxid && !database.agreesWith(expected.digest!))
-      return `The backup's tree at ${formatZxid(restored)} is not the one that was committed.`;
+      return `the backup's tree at ${formatZxid(restored)} is not the one that was committed`;
 
-    cluster.monitor.stop();
+    cluster.oracle.stop();
     for (const server of servers) await server.kill();
     for (const server of servers) await this.#restore(server, restored);
     for (const server of servers) server.start();
@@ -114,8 +114,8 @@ export class Disaster {
     const { time } = this.#cluster;
     await fresh.create(LOCK, null, { ephemeral: true });
     for (const untilMs = time.nowMs() + WITHIN_MS; old.state !== "expired"; await time.sleep(50)) {
-      if (old.state === "connected") return `After a restore, two clients believe that they own ${LOCK}.`;
-      if (time.nowMs() > untilMs) return "After a restore, a client of the old history is never told so.";
+      if (old.state === "connected") return `two clients believe that they own ${LOCK}`;
+      if (time.nowMs() > untilMs) return "a client of the old history is never told so";
     }
     return null;
   }

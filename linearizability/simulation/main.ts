@@ -3,129 +3,125 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
+import { setFlagsFromString } from "node:v8";
 import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
-import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { NEMESES } from "../nemeses/index.ts";
-import { Campaign } from "./campaign.ts";
-import { AIMABLE, describeSchedule, Schedule, STATES, scheduleOf } from "./schedule.ts";
+import { BROKEN_OFF, Campaign } from "./campaign.ts";
+import { scheduleOf } from "./generate.ts";
+import { ACT_NAMES, describeSchedule, Schedule } from "./schedule.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
 const PROGRESS_MS = 15_000;
-/** More unreached states than these only show that a campaign was short. */
-const FEW_STATES = 10;
+/** A longer list of what has not occurred only shows that a search was short. */
+const FEW = 12;
 const MOST_SEED = 2 ** 31 - 1;
-const OF_A_CAMPAIGN = ["seconds", "seeds", "from", "keepGoing", "unreached"];
+const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing", "unguided"];
 
 const command = commandLine(
   "npm run simulate --",
-  `Runs whole ensembles in virtual time, with the workloads, nemeses and checker of "npm run faults".
-  A seed decides the ensemble, its settings, the workloads and the faults, and repeats a run exactly.
-  The first failure is shrunk to a few faults, and saved with its story and a film.
+  `Searches for bugs in short runs of whole ensembles in virtual time. It generates settings, requests, faults and delays, and
+  branches off where a run has reached a rare combination of chart states. A reference model judges every answer and txn.
+  The first failure is shrunk to a few steps, and saved with its story and a film.
 
   Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.`,
 )
-  .option("--seconds <n>", "how long to try new seeds", atLeast(1), 240)
-  .addOption(
-    new Option("--seeds <n>", "runs so many consecutive seeds instead").argParser(integer(1)).conflicts("seconds"),
+  .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
+  .addOption(new Option("--runs <n>", "makes so many runs instead").argParser(integer(1)).conflicts("seconds"))
+  .option(
+    "--from <n>",
+    "the first seed; with one thread it repeats a search (default: a random one)",
+    integer(0, MOST_SEED),
   )
-  .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
-  .option("--threads <n>", "number of runs at the same time", integer(1), availableParallelism())
-  .addOption(
-    new Option("--focus <nemesis>", "every fourth fault is of this kind").choices(NEMESES.map(({ name }) => name)),
-  )
-  .option("--keep-going", "lists all failing seeds, and shrinks none")
-  .option("--unreached", "lists the pairs of a state and a fault that no run has reached")
+  .option("--threads <n>", "number of runs at the same time", integer(1), Math.min(4, availableParallelism()))
+  .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
+  .option("--unguided", "draws every run anew")
+  .option("--keep-going", "lists all failures, and shrinks none")
+  .option("--counts", "shows how often each rule, excuse, act and result has occurred")
   .optionsGroup("One run:")
-  .addOption(new Option("--seed <n>", "the run of this seed").argParser(integer(0, MOST_SEED)).conflicts(OF_A_CAMPAIGN))
-  .addOption(new Option("--schedule <file>", "the run of a saved schedule").conflicts([...OF_A_CAMPAIGN, "seed"]))
-  .option("--verbose", "shows its faults and the servers' logs, and shrinks nothing")
+  .addOption(new Option("--seed <n>", "the run of this seed").argParser(integer(0, MOST_SEED)).conflicts(OF_A_SEARCH))
+  .addOption(new Option("--schedule <file>", "the run of a saved schedule").conflicts([...OF_A_SEARCH, "seed"]))
+  .option("--verbose", "shows its faults, requests, answers and logs, and shrinks nothing")
   .optionsGroup("After a failure:")
-  .option("--no-explain", "only names the seed")
-  .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 60)
-  .option("--out <dir>", "directory for its folder", "runs");
+  .option("--no-explain", "only says how to repeat it")
+  .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 30)
+  .option("--out <dir>", "directory for its files", "runs");
 
 type Options = OptionsOf<typeof command>;
 
 async function main(options: Options): Promise<number> {
   const { seed, schedule: file, verbose } = options;
-  const failing = seed === undefined && file === undefined ? await campaign(options) : [seed ?? 0];
-  if (failing.length === 0) return 0;
-  if (seed === undefined && file === undefined && (options.keepGoing || !options.explain)) return 1;
-  const schedule = file === undefined ? scheduleOf(failing[0]!, options.focus) : readJsonFile(Schedule, file);
+  if (seed === undefined && file === undefined) {
+    if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
+    return search(options);
+  }
+  const schedule = file === undefined ? scheduleOf(seed!, options) : readJsonFile(Schedule, file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
-  const { operations, faults, leaderChanges } = outcome.counts;
-  if (seed !== undefined || file !== undefined)
-    console.log(`${operations} operations, ${faults} faults, ${leaderChanges} leader changes: ${verdictOf(outcome)}`);
-  if (outcome.failures.length === 0) {
-    if (seed !== undefined || file !== undefined) return 0;
-    console.log("The run passes when it is repeated, so something is not decided by its seed. That is a bug too.");
-    return 1;
-  }
-  if (!verbose && options.explain) await explain(schedule, outcome, options);
-  return 1;
+  if (options.counts) printCounts(outcome.counts);
+  console.log(`${totalsOf(outcome.counts)}: ${verdictOf(outcome)}`);
+  if (outcome.failures.length > 0 && !verbose && options.explain) await explain(schedule, outcome, options);
+  return Math.sign(outcome.failures.length);
 }
 
-/** @returns the seeds that have failed */
-async function campaign({ from = randomInt(1e9), ...options }: Options): Promise<number[]> {
-  const { seeds, seconds, threads, focus, keepGoing = false } = options;
+async function search(options: Options): Promise<number> {
+  const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false, out } = options;
   const campaign = new Campaign();
-  const failing: number[] = [];
-  console.log(`Seeds from ${from} on, ${seeds === undefined ? `for ${seconds} s` : `${seeds} of them`}.`);
-  const progress = setInterval(() => console.log(totalsOf(campaign)), PROGRESS_MS).unref();
+  const failing: [Schedule, Outcome][] = [];
+  const totals = () =>
+    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ${totalsOf(campaign.counts)}, ${grouped(campaign.finds.length)} combinations of states`;
+  console.log(`Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`);
+  const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   await campaign.run({
-    ...{ from, seeds, threads, focus, forMs: seconds * 1000 },
-    ran: (seed, outcome) => {
-      if (outcome.failures.length === 0) return true;
-      failing.push(seed);
-      const replay = `npm run simulate -- --seed ${seed}${focus === undefined ? "" : ` --focus ${focus}`} --verbose`;
-      console.log(`\nseed ${seed}: ${verdictOf(outcome)}\n  replay: ${replay}\n`);
-      return keepGoing;
+    ...{ from, threads, focus, isGuided: !options.unguided },
+    goesOn: (begun) =>
+      (keepGoing || failing.length === 0) && (runs === undefined ? cpuSeconds() < seconds : begun < runs),
+    failed: (schedule, seed, outcome) => {
+      const file = join(out, `simulated-${from}-${failing.push([schedule, outcome])}.json`);
+      const hasSeed = seed !== null && focus === undefined;
+      if (!hasSeed) {
+        mkdirSync(out, { recursive: true });
+        writeJsonFile(Schedule, file, schedule);
+      }
+      console.log(
+        `\n${verdictOf(outcome)}\n  replay: npm run simulate -- ${hasSeed ? `--seed ${seed}` : `--schedule ${file}`} --verbose\n`,
+      );
     },
   });
   clearInterval(progress);
-  if (failing.length === 0 || keepGoing) console.log(reachOf(campaign, options.unreached === true));
-  console.log(`${totalsOf(campaign)}; ${failing.length} failed\n${speedOf(campaign)}`);
-  return failing;
+  if (options.counts) printCounts(campaign.counts);
+  for (const [kind, names] of failing.length === 0 || keepGoing ? Object.entries(campaign.missing) : []) {
+    const list = names.length > FEW && !options.counts ? `${names.length} (--counts lists them)` : names.join("; ");
+    if (names.length > 0) console.log(`These ${kind} have never occurred: ${list}`);
+  }
+  console.log(`${totals()}; ${failing.length} failed`);
+  const [first] = failing;
+  if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF)
+    await explain(...first, options);
+  return Math.sign(failing.length);
 }
 
 function verdictOf({ failures: [first] }: Outcome): string {
   return first === undefined ? "ok" : `VIOLATION of ${first.name}\n  ${first.detail}`;
 }
 
-const grouped = (count: number): string => Math.round(count).toLocaleString("en");
+const grouped = (count = 0): string => count.toLocaleString("en");
+const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
+const totalsOf = (counts: Outcome["counts"]): string =>
+  `${grouped(counts.get("AnswerFollowsModel"))} answers, ${grouped(counts.get("TxnFollowsModel"))} txns`;
 
-function totalsOf({ runs, counts: { operations, faults, givenUp, leaderChanges } }: Campaign): string {
-  return `${grouped(runs)} runs, ${grouped(operations)} operations, ${grouped(faults)} faults (${grouped(givenUp)} given up), ${grouped(leaderChanges)} leader changes`;
-}
-
-function speedOf({ counts: { steps, faults, leaderChanges, simulatedMs } }: Campaign): string {
-  const { user, system } = process.cpuUsage();
-  const seconds = (user + system) / 1e6;
-  const rates = `${grouped(steps / seconds)} steps, ${grouped(faults / seconds)} faults, ${(leaderChanges / seconds).toFixed(1)} leader changes`;
-  return `In each of ${grouped(seconds)} CPU seconds: ${rates}, ${grouped(simulatedMs / 1000 / seconds)} simulated seconds`;
-}
-
-function reachOf({ unreachedStates, unreachedPairs }: Campaign, withPairs: boolean): string {
-  const pairs = (STATES.length - unreachedStates.length) * AIMABLE.length;
-  const isListed = withPairs || unreachedStates.length <= FEW_STATES;
-  const missed = unreachedPairs.flatMap(([, nemeses]) => nemeses).length;
-  return [
-    `No server has entered ${unreachedStates.length} of ${STATES.length} states${isListed ? ":" : "."}`,
-    ...(isListed ? unreachedStates.map((state) => `  ${state}`) : []),
-    `In the other states, ${missed} of ${pairs} pairs with a fault were never reached${withPairs ? ":" : " (--unreached lists them)."}`,
-    ...(withPairs ? unreachedPairs.map(([state, nemeses]) => `  ${state} × ${nemeses.join(", ")}`) : []),
-  ].join("\n");
+function printCounts(counts: Outcome["counts"]): void {
+  console.log(formatTable([...counts].sort().map(([name, count]) => [name, grouped(count)])).join("\n"));
 }
 
 /** Shrinks the schedule, and writes a folder with all that is known about the smallest. */
 async function explain(failing: Schedule, outcome: Outcome, { out, shrinkSeconds }: Options): Promise<void> {
-  console.log(`\nShrinking ${failing.strikes.length} strikes, for ${shrinkSeconds} s at most.`);
+  console.log(`\nShrinking ${failing.steps.length} steps, for ${shrinkSeconds} s at most.`);
   const schedule = await shrink(failing, outcome, shrinkSeconds * 1000);
   const folder = join(out, `simulated-${failing.seed}`);
   const traces = new TraceRecorder();
@@ -142,10 +138,14 @@ async function explain(failing: Schedule, outcome: Outcome, { out, shrinkSeconds
   const film = await execa(inCheckout("bin/zoetrope"), page, { reject: false });
   const shown = relative(".", folder);
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
-  console.log(`The servers' logs: ${shown}/story.txt`);
+  console.log(`Requests, answers and logs: ${shown}/story.txt`);
   console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
   console.log(`Replay: npm run simulate -- --schedule ${shown}/schedule.json --verbose`);
   console.log("To keep it as a test, copy this schedule to linearizability/simulation/regressions.");
 }
+
+// The profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later versions lack one of these flags.
+if (process.versions.node.startsWith("20."))
+  setFlagsFromString("--max-inlined-bytecode-size-cumulative=200 --interrupt-budget=500000");
 
 await runTool(command, main);

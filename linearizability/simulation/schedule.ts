@@ -1,13 +1,12 @@
-/**
- * Everything that decides a simulated run, and how fast-check draws it. Each schedule has its own ensemble, settings,
- * workloads and kinds of faults (swarm testing: Groce et al., ISSTA 2012).
- */
+/** Everything that decides a simulated run. */
 import * as S from "effect/Schema";
-import fc from "fast-check";
-import type { AnyStateNode } from "xstate";
-import { charts } from "../../spec/charts.ts";
+import { THRESHOLDS } from "../../src/common/threshold.ts";
+// Its modules declare the thresholds.
+import "../../src/server/server.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
+import { ACTS } from "./acts.ts";
+import { MIXES } from "./requests.ts";
 
 /** A leader sends a snapshot where it would read its log, as it does if the missing txns are many. */
 export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
@@ -15,199 +14,111 @@ export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
 /** Snapshots take many turns, as those of large trees do, so that they contain parts of later txns. */
 export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
 
-/** Lines of zoo.cfg that a schedule may have. */
-export const FEATURES: Readonly<Record<string, readonly string[]>> = {
-  "frequent snapshots": ["snapCount=40"],
-  [FUZZY_SNAPSHOTS]: ["snapCount=60"],
-  "short memory of commits": ["commitLogCount=3"],
-  [PREFERS_SNAPSHOTS]: ["commitLogCount=1"],
-  "observers learn from followers": ["observerMasterPort=2191"],
-  "the leader serves no clients": ["leaderServes=no"],
-  "local sessions": ["localSessionsEnabled=true", "localSessionsUpgradingEnabled=true"],
-  "observers wait before they reconnect": ["observer.reconnectDelayMs=50", "observer.election.DelayMs=50"],
-  "observers keep no log": ["syncEnabled=false"],
-  "old files are purged": ["autopurge.purgeInterval=1"],
-  "hasty suspicion": ["zoetrope.suspectAfter=150"],
-  "syncLimit alone": ["zoetrope.suspectAfter=0"],
-  "no digests": ["digest.enabled=false"],
-  "gzip snapshots": ["snapshot.compression.method=gz", "snapCount=60"],
-  "snappy snapshots": ["snapshot.compression.method=snappy", "snapCount=60"],
-  "few outstanding requests": ["globalOutstandingLimit=5"],
+/** The share of the runs that have each feature, and its lines of zoo.cfg. */
+export const FEATURES: Readonly<Record<string, readonly [share: number, ...settings: string[]]>> = {
+  "frequent snapshots": [0.3, "snapCount=30"],
+  "constant snapshots": [0.2, "snapCount=6"],
+  [FUZZY_SNAPSHOTS]: [0.5],
+  "short memory of commits": [0.3, "commitLogCount=2"],
+  [PREFERS_SNAPSHOTS]: [0.4, "commitLogCount=1"],
+  "observers learn from followers": [0.75, "observerMasterPort=2191"],
+  "the leader serves no clients": [0.05, "leaderServes=no"],
+  "local sessions": [0.15, "localSessionsEnabled=true", "localSessionsUpgradingEnabled=true"],
+  "sessions that stay local": [0.05, "localSessionsEnabled=true"],
+  "read-only mode": [0.2, "readonlymode.enabled=true"],
+  "observers wait before they reconnect": [0.1, "observer.reconnectDelayMs=50", "observer.election.DelayMs=50"],
+  "observers keep no log": [0.15, "syncEnabled=false"],
+  "old files are purged": [0.2, "autopurge.purgeInterval=1"],
+  "hasty suspicion": [0.15, "zoetrope.suspectAfter=150"],
+  "syncLimit alone": [0.4, "zoetrope.suspectAfter=0"],
+  "no digests": [0.1, "digest.enabled=false"],
+  "gzip snapshots": [0.07, "snapshot.compression.method=gz"],
+  "snappy snapshots": [0.07, "snapshot.compression.method=snappy"],
+  "few outstanding requests": [0.1, "globalOutstandingLimit=5"],
+  "throttled requests": [0.08, "request_throttle_max_requests=4"],
+  "impatient throttle": [0.05, "request_throttle_max_requests=4", "throttled_op_wait_time=3"],
+  "few identities": [0.1, "zoetrope.maxIdentities=2"],
+  "few connections": [0.05, "maxClientCnxns=6"],
+  "small records": [0.15, "jute.maxbuffer=16384"],
+  "times to live": [0.8, "extendedTypesEnabled=true"],
+  "frequent removals": [0.7, "znode.container.checkIntervalMs=4"],
+  "unused containers go": [0.3, "znode.container.maxNeverUsedIntervalMs=60"],
+  "hard quotas": [0.7, "enforceQuota=true"],
+  "no ACLs": [0.05, "skipACL=yes"],
 };
 
-/** These charts take their steps outside the server's trace, so that no fault can be aimed at their states. */
-const UNTRACED = ["login", "session", "server-connection", "client-connection", "forwarded-write", "lease-renewal"];
+/** What may follow when all servers serve again, in this order. */
+export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] as const;
 
-/** Without the states that a chart only passes through within a step. */
-function leavesOf({ states, always, path }: AnyStateNode): string[] {
-  if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
-  return Object.keys(states).length === 0 ? [path.join(".")] : Object.values(states).flatMap(leavesOf);
-}
-
-/** The states at which a fault can be aimed. */
-export const STATES: readonly string[] = charts
-  .filter(({ machine }) => !UNTRACED.includes(machine.id))
-  .flatMap(({ machine }) => leavesOf(machine.root).map((leaf) => `${machine.id}: ${leaf}`));
-
+export const ACT_NAMES: readonly string[] = [...Object.keys(ACTS), ...NEMESES.map(({ name }) => name)];
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(({ name }) => name);
+export const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
 const Natural = S.Int.pipe(S.nonNegative());
-const oneOf = (names: readonly string[]) => S.Literal(...names);
-const NemesisName = oneOf(NEMESES.map(({ name }) => name));
+const oneOf = (names: Iterable<string>) => S.Literal(...names);
 
-const Strike = S.Struct({
-  /** Since the start of the load. */
-  atMs: Natural,
-  nemesis: NemesisName,
-  holdMs: Natural,
-  /** Decides the nemesis' own choices. */
+const Step = S.Struct({
+  /** Since the step before. */
+  waitMs: S.NonNegative,
+  /** With this, the wait ends early: when all is well again, or after so many turns in which charts or files have changed. */
+  until: S.optional(S.Union(S.Literal("recovery"), Natural)),
+  act: oneOf(ACT_NAMES),
+  /** Counted from 0, and taken modulo the number of clients. */
+  client: Natural,
+  server: S.Union(S.Literal(...AIMS), Natural),
+  holdMs: S.NonNegative,
+  /** Decides the act's own choices. */
   seed: Natural,
-  /** With this, the strike waits from `atMs` on until a server enters the state, and then for `afterMs`. */
-  when: S.optional(
-    S.Struct({ state: oneOf(STATES), afterMs: Natural, target: S.Literal("that server", "its leader") }),
-  ),
 });
-export type Strike = typeof Strike.Type;
+export type Step = typeof Step.Type;
 
 export const Schedule = S.Struct({
-  strikes: S.Array(Strike),
-  /** After the strikes, this fault hits as many servers as a quorum can spare, and stays. */
+  steps: S.Array(Step),
+  /** The acts from which steps are drawn. The servers have the settings that they need. */
+  acts: S.Array(oneOf(ACT_NAMES)),
+  /** The longest wait and fault of a step that is drawn. */
+  longestMs: S.Positive,
+  /** Whether the steps begin before the first election. */
+  beginsCold: S.Boolean,
+  /** After the steps, this fault hits as many servers as a quorum can spare, and stays. */
   lasting: S.NullOr(oneOf(AIMABLE)),
-  /** Whether a backup follows the run, from which all servers are restored at the end. */
-  restores: S.Boolean,
+  endings: S.Array(S.Literal(...ENDINGS)),
+  clients: S.Int.pipe(S.positive()),
+  mix: S.Literal(...MIXES),
+  /** They run production's client, and the history checker judges them too. */
   workloads: S.Array(oneOf(WORKLOADS.map(({ name }) => name))),
   features: S.Array(oneOf(Object.keys(FEATURES))),
-  /** Duration of the load with strikes. */
-  faultMs: Natural,
+  /** The thresholds that are lowered. */
+  thresholds: S.Array(oneOf(THRESHOLDS.keys())),
   voters: S.Int.pipe(S.positive()),
   observers: Natural,
-  /** Factor for the rate of every workload. */
-  load: S.Positive,
-  tickTimeMs: Natural,
-  syncLimitTicks: Natural,
-  sessionMs: Natural,
+  tickTimeMs: S.Int.pipe(S.positive()),
+  syncLimitTicks: S.Int.pipe(S.positive()),
+  sessionMs: S.Int.pipe(S.positive()),
   /** The longest one-way delay and the longest disk operation without faults. */
   networkMs: S.Positive,
   diskMs: S.Positive,
   /** Whether the servers' traces are replayed through the charts, which doubles the cost of a run. */
   checksTraces: S.Boolean,
-  /** Decides delays, and the clients' choices. */
+  /** Decides delays, and the clients' habits. */
   seed: Natural,
 });
 export type Schedule = typeof Schedule.Type;
 
-/** Mean time between two timed strikes, the time for which the longest lasts, and their number. */
-const PACES = [
-  { everyMs: 20, longestMs: 20, count: 200 },
-  { everyMs: 60, longestMs: 100, count: 80 },
-  { everyMs: 150, longestMs: 500, count: 50 },
-  { everyMs: 500, longestMs: 4000, count: 30 },
-  { everyMs: 1500, longestMs: 12_000, count: 20 },
-] as const;
-/** These add many clients, so they are in few schedules. */
-const COSTLY = ["connection-storm", "slow-readers"];
-
-const CHANGE_VOTERS = ["reconfig", "resize"];
-
-function draw<T>(arbitrary: fc.Arbitrary<T>, seed: number): T {
-  return fc.sample(arbitrary, { seed, numRuns: 1, unbiased: true })[0]!;
-}
-
-/**
- * The same seed gives the same schedule, as long as the lists of nemeses, workloads and states are the same.
- * `focus`: a nemesis that takes the place of every fourth strike, among three voters or more that stay the same.
- */
-export function scheduleOf(seed: number, focus?: string): Schedule {
-  const names = NEMESES.map(({ name }) => name);
-  const swarm = fc.record({
-    pace: fc.constantFrom(...PACES),
-    nemeses: fc.subarray(
-      names.filter((name) => !COSTLY.includes(name)),
-      { minLength: 1, maxLength: 10 },
-    ),
-    costly: fc.oneof({ weight: 15, arbitrary: fc.constant([]) }, { weight: 1, arbitrary: fc.subarray(COSTLY) }),
-    // One kind of fault comes again and again. Most rare states are those of a change of the leader.
-    upheaval: fc.constantFrom(
-      "kill-leader",
-      "kill-leader",
-      "leadership-transfer",
-      "lost-writes",
-      "reset-one",
-      "reconfig",
-      "late-requests",
-      "deposed-leader",
-      "full-disk",
-    ),
-    aimed: fc.subarray([...AIMABLE], { minLength: 1, maxLength: 4 }),
-  });
-  const { pace, nemeses, costly, upheaval, aimed } = draw(swarm, ~seed);
-  const faultMs = pace.everyMs * pace.count;
-  const timing = {
-    atMs: fc.nat(faultMs),
-    holdMs: fc.oneof(fc.nat(pace.longestMs / 10), fc.nat(pace.longestMs)),
-    seed: fc.nat(),
-  };
-  // An election takes a dozen delays, and must often fit between two strikes.
-  const delays = fc.constantFrom(...[0.2, 1, 1, 5, 25].filter((ms) => ms <= pace.everyMs / 20));
-  const timed = (...some: string[]) => fc.record({ ...timing, nemesis: fc.constantFrom(...some) });
-  const when = fc.record({
-    state: fc.constantFrom(...STATES),
-    afterMs: fc.constantFrom(0, 0, 1, 3),
-    target: fc.constantFrom(...(["that server", "that server", "its leader"] as const)),
-  });
-  const strike: fc.Arbitrary<Strike> = fc.oneof(
-    timed(...nemeses, ...costly),
-    timed(upheaval),
-    fc.record({ ...timing, nemesis: fc.constantFrom(...aimed), when }),
-  );
-  const schedule = fc.record({
-    strikes: fc.array(strike, { minLength: pace.count, maxLength: 2 * pace.count, size: "max" }),
-    lasting: fc.constantFrom(null, ...AIMABLE),
-    workloads: fc.subarray(
-      WORKLOADS.map(({ name }) => name),
-      { minLength: 1, maxLength: 3 },
-    ),
-    restores: fc.boolean(),
-    features: fc.subarray(Object.keys(FEATURES), { maxLength: 5 }),
-    faultMs: fc.constant(faultMs),
-    observers: fc.constantFrom(0, 0, 0, 1, 2),
-    voters: fc.constantFrom(3, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1),
-    load: fc.constantFrom(...[1, 2, 8].map((factor) => (factor * 200) / faultMs)),
-    tickTimeMs: fc.constantFrom(100, 200, 500, 2000),
-    syncLimitTicks: fc.constantFrom(5, 10),
-    sessionMs: fc.constantFrom(1500, 3000, 10_000),
-    networkMs: delays,
-    diskMs: delays,
-    checksTraces: fc.constantFrom(false, false, false, false, true),
-  });
-  const drawn = draw(schedule, seed);
-  // Whether a snapshot is read again, and by whom, depends on other features, so this one must be frequent.
-  const features = [...new Set([...(draw(fc.boolean(), seed ^ 1) ? [FUZZY_SNAPSHOTS] : []), ...drawn.features])];
-  const strikes = drawn.strikes.toSorted((a, b) => a.atMs - b.atMs);
-  if (focus === undefined) return { ...drawn, seed, features, strikes };
-  const focused = strikes.map((one, at) =>
-    at % 4 === 0 || CHANGE_VOTERS.includes(one.nemesis) ? { ...one, nemesis: focus } : one,
-  );
-  return { ...drawn, seed, features, strikes: focused, voters: Math.max(3, drawn.voters) };
-}
-
-/** One line for the ensemble and its load, and one for each strike. */
+/** A few lines for the ensemble, and one for each step. */
 export function describeSchedule(schedule: Schedule): string[] {
-  const { voters, observers, workloads, features, strikes, lasting, tickTimeMs, syncLimitTicks, sessionMs } = schedule;
-  const settings = [
-    `tickTime ${tickTimeMs}`,
-    `syncLimit ${syncLimitTicks}`,
-    `sessions of ${sessionMs} ms`,
-    ...features,
-  ];
-  const steps = strikes.map(({ atMs, nemesis, holdMs, when }) => {
-    const aim = when === undefined ? "" : `when a server next enters ${when.state}, on ${when.target}: `;
-    return `${String(atMs).padStart(6)} ms  ${aim}${nemesis} for ${holdMs} ms`;
-  });
-  const end = lasting === null ? "" : `, and ${lasting} stays on a minority`;
+  const { voters, observers, clients, mix, tickTimeMs, syncLimitTicks, sessionMs, lasting } = schedule;
+  const listed = (title: string, items: readonly string[]) =>
+    items.length > 0 ? [`${title}: ${items.join(", ")}`] : [];
   return [
-    `${voters} voters, ${observers} observers; ${settings.join(", ")}; workloads: ${workloads.join(", ")}`,
-    ...steps,
-    `${String(schedule.faultMs).padStart(6)} ms  the faults end${end}${schedule.restores ? "; then a backup is restored" : ""}`,
+    `${voters} voters, ${observers} observers, ${clients} clients with ${mix} requests; tickTime ${tickTimeMs}, syncLimit ${syncLimitTicks}, sessions of ${sessionMs} ms`,
+    ...listed("Features", schedule.features),
+    ...listed("Lowered thresholds", schedule.thresholds),
+    ...listed("Workloads", schedule.workloads),
+    ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs }) => {
+      const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${until === "recovery" ? "" : " turns"}`}`;
+      return `  after ${wait}: ${act} (client ${client % clients}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms)`;
+    }),
+    ...listed("Then", [...(lasting === null ? [] : [`${lasting} stays on a minority`]), ...schedule.endings]),
   ];
 }

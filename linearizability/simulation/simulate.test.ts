@@ -1,14 +1,23 @@
 import { expect, test } from "vitest";
-import { NEMESES } from "../nemeses/index.ts";
+import { Random } from "../../src/testing/random.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { FEATURES, type Schedule, scheduleOf } from "./schedule.ts";
+import { mutated, scheduleOf } from "./generate.ts";
+import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
 const CALM: Schedule = {
-  ...{ strikes: [], lasting: null, workloads: ["register"], features: [], faultMs: 1500, voters: 3, observers: 0 },
-  ...{ load: 0.2, tickTimeMs: 200, syncLimitTicks: 5, sessionMs: 3000, networkMs: 1, diskMs: 1 },
-  ...{ restores: false, checksTraces: true, seed: 1 },
+  ...{ steps: [], acts: [], longestMs: 500, beginsCold: false, lasting: null, endings: ["files"], workloads: [] },
+  ...{ clients: 2, mix: "simple", features: [], thresholds: [], voters: 3, observers: 0, checksTraces: true, seed: 1 },
+  ...{ tickTimeMs: 200, syncLimitTicks: 5, sessionMs: 3000, networkMs: 1, diskMs: 1 },
 };
+const step = (act: string, seed: number): Step => ({
+  act,
+  seed,
+  waitMs: 300,
+  holdMs: 200,
+  client: 0,
+  server: "the leader",
+});
 
 test("the same seed gives the same run", async () => {
   const told = async () => {
@@ -18,41 +27,35 @@ test("the same seed gives the same run", async () => {
   expect(await told()).toEqual(await told());
 });
 
-test.each(NEMESES.map(({ name }) => name))("the nemesis %s strikes simulated servers", async (nemesis) => {
-  const strikes = [1, 2].map((seed) => ({ atMs: 300 * seed, nemesis, holdMs: 200, seed }));
-  const { failures, counts } = await simulate({ ...CALM, voters: 5, strikes });
+test.each(ACT_NAMES)("servers bear the act %s", async (act) => {
+  const { failures, counts } = await simulate({
+    ...CALM,
+    voters: 5,
+    acts: [act],
+    steps: ["pipeline", act, "pipeline"].map(step),
+  });
   expect(failures).toEqual([]);
-  expect(counts.faults).toBeGreaterThan(0);
+  expect(counts.get(act)).toBeGreaterThan(0);
 });
 
 test.each(WORKLOADS.map(({ name }) => name))("the workload %s runs through a change of the leader", async (name) => {
-  const strikes = [{ atMs: 700, nemesis: "kill-leader", holdMs: 200, seed: 1 }];
-  const [calm, loaded] = [
-    await simulate({ ...CALM, workloads: [] }),
-    await simulate({ ...CALM, load: 1, workloads: [name], strikes }),
-  ];
-  expect(loaded.failures).toEqual([]);
-  expect(loaded.counts.leaderChanges).toBe(calm.counts.leaderChanges + 1);
-  expect(loaded.counts.operations).toBeGreaterThan(calm.counts.operations + 50);
+  const steps = ["request", "kill-leader", "request"].map((act) => ({ ...step(act, 1), waitMs: 2500 }));
+  const { failures, counts, states } = await simulate({ ...CALM, workloads: [name], steps });
+  expect(failures).toEqual([]);
+  expect(states).toContain("peer: settling");
+  expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
 });
 
-test("an aimed strike hits a server in the state that it waits for", async () => {
-  const state = "peer: leading.synchronization";
-  const when = { state, afterMs: 0, target: "that server" } as const;
-  const strikes = [
-    { atMs: 0, nemesis: "power-one", holdMs: 50, seed: 1, when },
-    { atMs: 500, nemesis: "kill-leader", holdMs: 200, seed: 1 },
-  ];
-  expect((await simulate({ ...CALM, strikes })).pairs).toContain(`${state} × power-one`);
+test("a run that branches off at a combination of states reaches it at the same moment", async () => {
+  const schedule = { ...CALM, acts: ["request"], steps: ["pipeline", "kill-leader", "pipeline"].map(step) };
+  const [hash, moment] = [...(await simulate(schedule)).combinations].findLast(([, { step }]) => step === 2)!;
+  const { combinations } = await simulate(mutated(schedule, moment, new Random(1)));
+  expect(combinations.get(hash)).toEqual(moment);
 });
 
-test("a few hundred seeds have every workload, nemesis and feature", () => {
-  const schedules = Array.from({ length: 300 }, (_, seed) => scheduleOf(seed));
-  const drawn = schedules.flatMap(({ workloads, features, strikes }) => [
-    ...workloads,
-    ...features,
-    ...strikes.map(({ nemesis }) => nemesis),
-  ]);
-  const all = [...[...WORKLOADS, ...NEMESES].map(({ name }) => name), ...Object.keys(FEATURES)];
-  expect(all.filter((name) => !drawn.includes(name))).toEqual([]);
+test("some thousand seeds have every act and feature", () => {
+  const drawn = new Set(
+    Array.from({ length: 5000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [...it.acts, ...it.features]),
+  );
+  expect([...ACT_NAMES, ...Object.keys(FEATURES)].filter((name) => !drawn.has(name))).toEqual([]);
 });

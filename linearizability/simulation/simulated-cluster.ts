@@ -1,6 +1,6 @@
 /** The testbed of the simulator: production's servers and clients with simulated time, network and disks. */
 
-import { machineOf } from "../../model-tests/conformance/traces/life.ts";
+import { hasListedRole } from "../../model-tests/models/servers/commit-ghost.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { ClientWorld } from "../../src/client/io.ts";
@@ -8,15 +8,15 @@ import { parseConfig, type ServerConfig, withMyId } from "../../src/server/confi
 import type { Server } from "../../src/server/server.ts";
 import { clientWorld } from "../../src/testing/host/client-world.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Disks, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
+import type { Disks, Lift, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
 import { ROLE_OF_MODE } from "../cluster/testbed.ts";
 import type { Recorder } from "../run/recorder.ts";
-import { Monitor } from "./monitor.ts";
+import { Oracle } from "./oracle/oracle.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
-import { PORTS, SimulatedNetwork } from "./simulated-network.ts";
+import { PORTS, SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-const POLL_MS = 10;
+const POLL_MS = 20;
 
 export interface SimulatedClusterOptions {
   readonly seed: number;
@@ -32,8 +32,8 @@ export interface SimulatedClusterOptions {
   /** The longest one-way delay and the longest disk operation without faults. */
   readonly networkMs: number;
   readonly diskMs: number;
-  /** A chart of a server has entered a state, such as `peer: following.broadcast`. */
-  entered(server: SimulatedMachine, state: string): void;
+  /** Called for each new process. */
+  started?(id: number, server: Server): void;
   /** Receives the servers' log lines. */
   readonly logged: ((line: string) => void) | undefined;
   readonly traced: ((server: number, line: string) => void) | undefined;
@@ -43,13 +43,15 @@ export class SimulatedCluster implements Testbed {
   readonly time: VirtualTime;
   readonly ids: readonly number[];
   readonly servers: readonly SimulatedMachine[];
-  readonly network: SimulatedNetwork;
-  readonly monitor: Monitor;
+  readonly network: SimulatedRoutes;
+  readonly oracle: Oracle;
+  readonly diskMs: number;
+  readonly repairsItself = true;
   readonly disks: Disks;
   readonly #options: SimulatedClusterOptions;
   readonly #random: Random;
-  /** By server: the state of each of its charts. */
-  readonly #states = new Map<Machine, Map<string, string>>();
+  /** Number of faults under way. */
+  #faults = 0;
 
   constructor(options: SimulatedClusterOptions) {
     const { seed, time, recorder, voters, observers, networkMs, diskMs, logged, traced } = options;
@@ -59,18 +61,31 @@ export class SimulatedCluster implements Testbed {
     this.#random = random;
     this.time = time;
     this.ids = Array.from({ length: voters + observers }, (_, index) => index + 1);
-    this.monitor = new Monitor(this.ids.slice(0, voters), () => time.clock.nowMs);
-    recorder.observed = (line) => this.monitor.recorded(line);
-    this.network = new SimulatedNetwork(this.ids, { clock: time.clock, random, delayMs: upTo(networkMs) });
+    this.diskMs = diskMs;
+    this.oracle = new Oracle({
+      ...{ config: this.#configOf(1, this.ids), clock: time.clock, tell: logged, voters: this.ids.slice(0, voters) },
+      answerMs: 60 + 60 * (networkMs + diskMs),
+    });
+    this.network = new SimulatedRoutes(
+      this.ids,
+      {
+        clock: time.clock,
+        random,
+        minDelayMs: networkMs / 10,
+        maxDelayMs: networkMs,
+        torn: true,
+      },
+      this.oracle.tap,
+    );
     this.servers = this.ids.map(
       (id) =>
         new SimulatedMachine({
-          ...{ id, time, random, traced, network: this.network, monitor: this.monitor },
+          ...{ id, time, random, traced, network: this.network, oracle: this.oracle },
           config: this.#configOf(id, this.ids),
           diskDelayMs: upTo(diskMs),
           started: (machine, server) => this.#started(machine, server),
-          ended: (machine, detail, expected) => {
-            this.#states.delete(machine);
+          ended: (_, detail, expected) => {
+            this.oracle.ended(id);
             recorder.server({ server: id, state: expected ? "killed" : "exited", detail });
           },
           reported: (_, { message, data }) => logged?.(`s${id}: ${message} ${data ? JSON.stringify(data) : ""}`),
@@ -87,10 +102,58 @@ export class SimulatedCluster implements Testbed {
         return null;
       },
     };
+    this.#watchQuiet();
+  }
+
+  /** Whether all servers serve under one leader in their roles, and their links and disks show no trace of a fault. */
+  get isWhole(): boolean {
+    const { voters } = this.oracle.ledger;
+    const roles = this.servers.map((it) =>
+      it.healthy && it.hasSoundDisk && !it.process.server!.transfer.isUnderWay ? this.role(it) : "looking",
+    );
+    return (
+      roles.every((role, at) => role !== "looking" && (role !== "observing" || !voters.includes(at + 1))) &&
+      roles.filter((role) => role === "leading").length === 1 &&
+      this.servers.every(({ process }) => this.oracle.config.standalone || hasListedRole(process.server!)) &&
+      this.network.isSound(PORTS.quorum, this.time.nowMs() + this.#options.networkMs)
+    );
+  }
+
+  get isQuiet(): boolean {
+    return this.#faults === 0 && this.isWhole;
+  }
+
+  get isCaughtUp(): boolean {
+    return this.servers.every(
+      ({ process }) => process.server?.database.lastProcessedZxid === this.oracle.ledger.committed.zxid,
+    );
+  }
+
+  /** A fault begins. The oracle judges no delay until it is lifted. */
+  disturb(): Lift {
+    this.#faults++;
+    this.oracle.disturbed();
+    return () => this.#faults--;
+  }
+
+  /** Returns whether the condition has come true in time. */
+  until(condition: () => boolean, withinMs: number, everyMs = 2): Promise<boolean> {
+    const { clock, woken } = this.time;
+    const sinceMs = clock.nowMs;
+    return new Promise((resolve) => {
+      const look = (): void => {
+        const [holds, waitedMs] = [condition(), clock.nowMs - sinceMs];
+        if (!holds && waitedMs <= withinMs)
+          return void clock.after(Math.max(everyMs, Math.min(waitedMs / 20, 50)), look);
+        woken();
+        resolve(holds);
+      };
+      look();
+    });
   }
 
   get voters(): readonly SimulatedMachine[] {
-    return this.servers.filter(({ id }) => this.monitor.ghost.voters.includes(id));
+    return this.servers.filter(({ id }) => this.oracle.ledger.voters.includes(id));
   }
 
   get quorum(): number {
@@ -99,11 +162,6 @@ export class SimulatedCluster implements Testbed {
 
   patienceMs(): number {
     return this.time.nowMs();
-  }
-
-  /** The states that a server's charts are in; none if it does not run. */
-  statesOf(server: Machine): string[] {
-    return [...(this.#states.get(server) ?? [])].flatMap(([chart, state]) => leavesOf(chart, state));
   }
 
   clientWorld(addresses: string): ClientWorld {
@@ -166,7 +224,8 @@ export class SimulatedCluster implements Testbed {
   }
 
   drift(server: SimulatedMachine, rate: number): void {
-    this.monitor.refinement.stopLeases();
+    this.oracle.refinement.stopLeases();
+    this.oracle.drift = 0.05;
     server.drift(rate);
   }
 
@@ -177,22 +236,25 @@ export class SimulatedCluster implements Testbed {
   }
 
   #started(machine: SimulatedMachine, server: Server): void {
-    const { recorder, entered } = this.#options;
-    const states = new Map<string, string>();
-    this.#states.set(machine, states);
-    this.monitor.started(server, machine.process.disk);
+    const { recorder, started } = this.#options;
+    this.oracle.started(machine.id, server, machine.process.disk);
+    started?.(machine.id, server);
     if (this.#options.prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
     recorder.server({ server: machine.id, state: "started" });
-    server.trace.watchers.add((chart, state, { done }) => {
-      const before = states.get(chart) ?? "";
-      if (done) states.delete(chart);
-      else states.set(chart, state);
-      if (state === before) return;
-      if (chart === "peer") this.#recordRole(machine, server, before, state);
-      const known = leavesOf(chart, before);
-      for (const leaf of leavesOf(chart, state)) if (!known.includes(leaf)) entered(machine, leaf);
+    let before = "";
+    server.trace.watchers.add((chart, state) => {
+      if (chart !== "peer" || state === before) return;
+      this.#recordRole(machine, server, before, state);
+      before = state;
     });
+  }
+
+  #watchQuiet(): void {
+    const { oracle, time } = this;
+    if (this.isQuiet) oracle.quiet();
+    else if (oracle.quietSinceMs < time.nowMs()) oracle.disturbed();
+    time.clock.after(POLL_MS, () => this.#watchQuiet());
   }
 
   #recordRole({ id }: Machine, { member }: Server, before: string, state: string): void {
@@ -205,15 +267,12 @@ export class SimulatedCluster implements Testbed {
   }
 
   async #until<T>(what: string, ask: () => T | undefined, timeoutMs: number): Promise<T> {
-    for (const untilMs = this.time.nowMs() + timeoutMs; ; await this.time.sleep(POLL_MS)) {
-      const answer = ask();
-      if (answer !== undefined) return answer;
-      if (this.time.nowMs() > untilMs) throw new Error(`Waited ${timeoutMs} ms in vain: ${what}`);
-    }
+    let answer: T | undefined;
+    const isAnswered = () => {
+      answer = ask();
+      return answer !== undefined;
+    };
+    if (await this.until(isAnswered, timeoutMs)) return answer!;
+    throw new Error(`Waited ${timeoutMs} ms in vain: ${what}`);
   }
-}
-
-/** A parallel state has several leaves. */
-function leavesOf(chart: string, state: string): string[] {
-  return state.split(",").map((leaf) => `${machineOf(chart)}: ${leaf}`);
 }

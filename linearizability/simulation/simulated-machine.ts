@@ -1,7 +1,10 @@
 /** A server on the simulated host as nemeses see it: a process, a clock and a disk. */
+
+import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { Report } from "../../src/common/io/environment.ts";
 import type { Input } from "../../src/common/io/inputs-and-effects.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
@@ -11,8 +14,8 @@ import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 import { logOfFiles, type ServerLog } from "../checker/witness/server-log.ts";
 import type { DataFiles, Lift, Machine } from "../cluster/testbed.ts";
 import { MAY_NOT_NOTICE } from "../nemeses/damage.ts";
-import type { Monitor } from "./monitor.ts";
-import type { SimulatedNetwork } from "./simulated-network.ts";
+import type { Oracle } from "./oracle/oracle.ts";
+import type { SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const GRACE_MS = 5000;
@@ -20,16 +23,16 @@ const GRACE_MS = 5000;
 const RESTART_AFTER_MS = 800;
 /** A disk that is slower than this completes nothing until the fault is lifted. */
 const STALL_MS = 1000;
-const STALL_POLL_MS = 20;
+const STALL_POLL_MS = 5;
 const AREAS = ["log", "snap"] as const;
 
 export interface MachineOptions {
   readonly id: number;
   readonly config: ServerConfig;
   readonly time: VirtualTime;
-  readonly network: SimulatedNetwork;
+  readonly network: SimulatedRoutes;
   readonly random: Random;
-  readonly monitor: Monitor;
+  readonly oracle: Oracle;
   /** Duration of a disk operation without faults. */
   diskDelayMs(): number;
   /** A process has started, and has not taken its first step yet. */
@@ -44,30 +47,33 @@ export class SimulatedMachine implements Machine {
   readonly process: SimServer;
   heldDown = false;
   excused: string | null = null;
-  /** Whether its files have ever been changed from outside. */
-  #wasDamaged = false;
+  /** Its trace cannot be checked after its files or its election were changed from outside. */
+  isTraceable = true;
+  /** Whether it has reported damage, and none was done since. */
+  #isRepairing = false;
+  /** The server that it is told to elect. */
+  #favourite: ServerId | null = null;
   readonly #options: MachineOptions;
   /** The monotonic clock showed `atMs` at the virtual time `sinceMs`. */
   #drift = { rate: 1, sinceMs: 0, atMs: 0 };
   #isPaused = false;
   #isEnding = false;
   readonly #diskDelays = new Set<{ readonly ms: number; readonly isStall: boolean }>();
-  /** By the server's clock: when the last disk operation ends that a fault has delayed. */
+  /** When the last disk operation ends that a fault has delayed. */
   #delayedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #diskErrors = new Set<{ readonly code: string }>();
-  /** The process that a write has failed for; it may report that, and end. */
-  #harmed: Server | null = null;
   readonly #copies: ServerLog[] = [];
 
   constructor(options: MachineOptions) {
-    const { config, time, network, random, monitor, traced } = options;
+    const { config, time, network, random, oracle, traced } = options;
     const { clock } = time;
     this.id = options.id;
     this.#options = options;
     const nowMs = () => this.#drift.atMs + (clock.nowMs - this.#drift.sinceMs) * this.#drift.rate;
     const memory = poisonedMemory(clock, random, true);
     this.process = new SimServer({
-      ...{ name: `s${this.id}`, config, network, random, traced },
+      ...{ name: `s${this.id}`, config, network, random },
+      traced,
       clock: {
         get nowMs() {
           return nowMs();
@@ -86,28 +92,32 @@ export class SimulatedMachine implements Machine {
       },
       diskDelayMs: () => {
         const delayMs = [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs());
-        if (this.#diskDelays.size > 0) this.#delayedUntilMs = Math.max(this.#delayedUntilMs, nowMs() + delayMs);
+        if (this.#diskDelays.size > 0) this.#delayedUntilMs = Math.max(this.#delayedUntilMs, clock.nowMs + delayMs);
         return delayMs;
       },
       report: (report) => {
         // An operation that a fault has delayed may end long after that fault.
-        const isDelayed =
-          this.#diskDelays.size > 0 || nowMs() - Number(report.data?.["sinceMs"]) < this.#delayedUntilMs;
-        const hasSlowDisk = isDelayed && report.data?.["code"] === "DISK_STALLED";
-        const hasDamage = this.#wasDamaged && ["DAMAGED", "SCRUB_FOUND_DAMAGE"].includes(String(report.data?.["code"]));
-        monitor.reported(this.id, report, this.#isExcused || hasSlowDisk || hasDamage);
+        oracle.excuses.note(this.id, "slow disk", this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - clock.nowMs);
+        this.#isRepairing ||= report.data?.["code"] === "DAMAGED";
+        oracle.reported(this.id, report);
         options.reported(this, report);
       },
-      observed: ({ server }, { type }, effects) => {
-        monitor.stepped(server!);
-        if (type === "TURN_ENDED") monitor.turnEnded(server!, nowMs());
+      observed: ({ server }, input, effects) => {
+        if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC"))
+          oracle.excuses.note(this.id, input.code);
+        oracle.stepped(this.id);
+        if (input.type === "TURN_ENDED") oracle.turnEnded(this.id, nowMs());
+        else if (this.#favourite !== null) this.#appoint(server!, this.#favourite);
+        if (this.#isRepairing && server!.member.peer.hasTag("established") && server!.storage.damage === null) {
+          this.#isRepairing = false;
+          oracle.excuses.note(this.id, "damage");
+        }
         for (const effect of effects) if (effect.type === "process.exit") this.#exits(effect.reason);
       },
     });
     this.process.disk.fault = ({ type }) => {
       const [error] = this.#diskErrors;
       if (error === undefined || type !== "disk.write") return null;
-      this.#harmed = this.process.server;
       return { code: error.code, torn: random.chance(0.5) };
     };
   }
@@ -118,6 +128,31 @@ export class SimulatedMachine implements Machine {
 
   get healthy(): boolean {
     return this.running && !this.#isPaused;
+  }
+
+  /** Whether nothing is left of a fault of its disk. */
+  get hasSoundDisk(): boolean {
+    return this.#options.time.nowMs() > this.#delayedUntilMs && this.process.server?.storage.disk.isFull === false;
+  }
+
+  /** As if autopurge's interval had passed. */
+  purge(): void {
+    this.#within((server) => server.view.mode() !== null && server.storage.purge());
+  }
+
+  /** A leader makes a txn that changes nothing. Clients would often be too late for it. */
+  propose(): void {
+    const request = { sessionId: 0n as SessionId, cxid: 0, op: OpCode.error, body: Buffer.alloc(0), authInfo: [] };
+    this.#within(({ member }) => member.primary?.submit({ ...request, owner: this.id as ServerId }));
+  }
+
+  /** Whenever the server looks for a leader, it is told to take this one. */
+  favour(leader: ServerId): Lift {
+    this.#favourite = leader;
+    this.isTraceable = false;
+    return () => {
+      if (this.#favourite === leader) this.#favourite = null;
+    };
   }
 
   start(): void {
@@ -176,8 +211,11 @@ export class SimulatedMachine implements Machine {
   }
 
   slowDisk(ms: number): Lift {
-    const isStall = ms >= STALL_MS;
-    const lift = within(this.#diskDelays, { ms: isStall ? STALL_POLL_MS : ms, isStall });
+    return ms >= STALL_MS ? this.stallDisk() : within(this.#diskDelays, { ms, isStall: false });
+  }
+
+  stallDisk(): Lift {
+    const lift = within(this.#diskDelays, { ms: STALL_POLL_MS, isStall: true });
     const update = () => {
       this.process.isDiskStalled = [...this.#diskDelays].some((delay) => delay.isStall);
     };
@@ -214,9 +252,28 @@ export class SimulatedMachine implements Machine {
     return [...this.#copies, this.#log("")];
   }
 
+  /** The effects of the call belong to the turn that an input without any meaning begins. */
+  #within(call: (server: Server) => unknown): void {
+    if (!this.healthy || this.#isEnding) return;
+    this.process.input({ type: "LISTENING", port: "client" });
+    call(this.process.server!);
+  }
+
+  #appoint({ member }: Server, leader: ServerId): void {
+    const election = member.election?.chart;
+    // Nobody takes an observer, and a server without a history never takes itself.
+    if (!election?.matches("looking") || !member.quorum.voters.includes(leader)) return;
+    if (leader !== this.id || election.context.initialVote.zxid >= 0)
+      election.send({ type: "APPOINTED", vote: { ...election.context.proposal, leader } });
+  }
+
   #damaged(): void {
-    this.#wasDamaged = true;
-    if (this.excused === MAY_NOT_NOTICE) this.#options.monitor.refinement.acceptFiles(this.id);
+    const { oracle } = this.#options;
+    // The files with which it is set up are no damage.
+    if (!oracle.files.has(this.id)) return;
+    this.isTraceable = this.#isRepairing = false;
+    oracle.excuses.note(this.id, "damage", Number.POSITIVE_INFINITY);
+    if (this.excused === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);
   }
 
   #log(copy: string, names?: readonly string[]): ServerLog {
@@ -224,10 +281,6 @@ export class SimulatedMachine implements Machine {
       .filter(([name]) => names?.includes(name) ?? true)
       .map(([name, bytes]) => ({ name, size: bytes.length, read: () => bytes }));
     return logOfFiles(this.id, copy, files);
-  }
-
-  get #isExcused(): boolean {
-    return this.excused !== null || (this.#harmed !== null && this.#harmed === this.process.server);
   }
 
   #crash(power: boolean): void {
@@ -238,10 +291,12 @@ export class SimulatedMachine implements Machine {
   }
 
   #exits(reason: string): void {
-    const { time, monitor, ended } = this.#options;
+    const { time, oracle, ended } = this.#options;
     ended(this, reason, this.#isEnding);
     if (this.#isEnding) return;
-    if (!this.#isExcused) monitor.fail("NoComplaint", `server ${this.id} ended by itself: ${reason}`);
+    const isExcused = oracle.excuses.covers(this.id, reason.split(/\W/, 1)[0]!);
+    oracle.verdict.require("NoComplaint", isExcused, () => `s${this.id} ends by itself: ${reason}`);
+    oracle.disturbed();
     time.clock.after(RESTART_AFTER_MS, () => {
       if (!this.heldDown) this.start();
     });
@@ -249,7 +304,7 @@ export class SimulatedMachine implements Machine {
 }
 
 /** It keeps no copies. */
-export function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
+function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
   const areaOf = (name: string): DiskArea => (name.startsWith("log.") ? "log" : "snap");
   return {
     names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),

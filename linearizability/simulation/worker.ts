@@ -1,12 +1,9 @@
-/** A thread of `npm run simulate`: receives seeds, and answers with their outcomes. null ends it. */
-import { parentPort, workerData } from "node:worker_threads";
-import { scheduleOf } from "./schedule.ts";
+/** A thread of `npm run simulate`: receives schedules, and answers with their outcomes. */
+import { parentPort } from "node:worker_threads";
+import type { Schedule } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
 // Clients get thousands of errors, and a failure is replayed anyway.
 Error.stackTraceLimit = 0;
 
-parentPort!.on("message", async (seed: number | null) => {
-  if (seed === null) parentPort!.close();
-  else parentPort!.postMessage(await simulate(scheduleOf(seed, workerData as string | undefined)));
-});
+parentPort!.on("message", async (schedule: Schedule) => parentPort!.postMessage(await simulate(schedule)));

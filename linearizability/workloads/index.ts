@@ -5,6 +5,7 @@ import { containers } from "./containers.ts";
 import { election } from "./election.ts";
 import { limits } from "./limits.ts";
 import { lock } from "./lock.ts";
+import { permissions } from "./permissions.ts";
 import { pipeline } from "./pipeline.ts";
 import { queue } from "./queue.ts";
 import { readOnly } from "./read-only.ts";
@@ -26,5 +27,6 @@ export const WORKLOADS: readonly Workload[] = [
   sessions,
   limits,
   containers,
+  permissions,
   readOnly,
 ];

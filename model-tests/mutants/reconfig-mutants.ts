@@ -3,7 +3,7 @@
  * (src/server/replication/membership) and in the reconfig chart, each of whose rules is deleted once.
  */
 
-import type { KeyOf, StateOf } from "../../spec/chart-states.ts";
+import type { StateOf } from "../../spec/chart-states.ts";
 import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
@@ -26,11 +26,9 @@ import {
   TWO_TO_THREE,
 } from "../models/reconfig/reconfig-checks.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "../models/reconfig/reconfig-model.ts";
-import { OTHER_ROLE } from "../models/servers/servers-checks.ts";
 import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
-import { type Deletion, serversMutant } from "./servers-mutants.ts";
 
 /** The new configuration alone decides from the proposal on. */
 class NewConfigurationOnly extends LiveReconfiguration {
@@ -133,24 +131,6 @@ function mutant(name: string, { parts, bounds, only = false, ...known }: Reconfi
     reconfigModel({ bounds, parts, goals: [known.killer], liveness, only: only ? known.killer : undefined });
   return { name, bounds: reconfigBoundsText(bounds), load, ...known };
 }
-
-/** Only whole servers have observers. */
-export const ROLE_DELETIONS: readonly Deletion[] = [
-  {
-    name: "a serving learner keeps its role",
-    story: "A reconfig makes it an observer, and it goes on following.",
-    before: new RegExp(`guard: "hasOtherRole",\\s+target: "${"changingRole" satisfies KeyOf<typeof reconfigMachine>}"`),
-    after: "",
-    faults: 0,
-  },
-  {
-    name: "a synchronized learner keeps its role",
-    story: "It was down during the reconfig that made it an observer, and follows for ever.",
-    before: /target: "\.serving",\s+actions: "learner\.leave",/,
-    after: 'target: ".serving",',
-    faults: 1,
-  },
-].map((edit) => ({ ...edit, file: "spec/ensemble/reconfig.machine.js", bounds: OTHER_ROLE, killer: "Recovers" }));
 
 export const RECONFIG_MUTANTS: readonly Mutant[] = [
   mutant("a change needs only the new configuration", {
@@ -296,5 +276,4 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "L2 AllKnowTheConfiguration",
     depth: 4,
   }),
-  ...ROLE_DELETIONS.map(serversMutant),
 ];

@@ -81,7 +81,12 @@ export class LeaseMapping {
     const tracker = server.member.primary?.tracker;
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
-    before(tracker, "touch", (id) => this.#asLeader("touch", sessions.numbers.get(id)));
+    // With local sessions, the tracker of a role that has ended is still told of clients.
+    before(
+      tracker,
+      "touch",
+      (id) => server.member.primary?.tracker === tracker && this.#asLeader("touch", sessions.numbers.get(id)),
+    );
     const expire = tracker.expire.bind(tracker);
     tracker.expire = (nowMs) => {
       const expired = expire(nowMs);

@@ -20,7 +20,6 @@ import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
-import { SERVERS_MUTANTS } from "../mutants/servers-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
@@ -62,7 +61,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...RECONFIG_MUTANTS,
   ...CLIENT_MUTANTS,
   ...CONTENDER_MUTANTS,
-  ...SERVERS_MUTANTS,
 ];
 
 export function checkNamed(name: string): Check {

@@ -18,7 +18,6 @@ import {
   MEMBERSHIP_STEP_INVARIANTS,
 } from "../../spec/invariants/membership.invariants.ts";
 import { COUNTER_INVARIANTS, REPLAY_INVARIANTS } from "../../spec/invariants/replay.invariants.ts";
-import { SERVICE_INVARIANTS } from "../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS } from "../../spec/invariants/session.invariants.ts";
 import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
 import { WATCH_INVARIANTS } from "../../spec/invariants/watch.invariants.ts";
@@ -44,7 +43,6 @@ import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
-import { SERVERS_MUTANTS } from "../mutants/servers-mutants.ts";
 import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
@@ -95,7 +93,6 @@ export const FAMILIES: readonly Family[] = [
     invariants: [
       ...titles([...MEMBERSHIP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS, ...MEMBERSHIP_LIVENESS]),
       "the configuration changes twice",
-      "Recovers",
     ],
     mutants: RECONFIG_MUTANTS,
   },
@@ -108,12 +105,6 @@ export const FAMILIES: readonly Family[] = [
     name: "contender",
     invariants: [...titles(CONTENDER_INVARIANTS), CALLER_IS_ANSWERED, CLEANS_UP],
     mutants: CONTENDER_MUTANTS,
-  },
-  // Its other invariants are those of the families above and below.
-  {
-    name: "servers",
-    invariants: [...new Set([...names(SERVICE_INVARIANTS), ...SERVERS_MUTANTS.map(({ killer }) => killer)])],
-    mutants: SERVERS_MUTANTS,
   },
   { name: "identity", invariants: ["OneIdentity"], mutants: IDENTITY_MUTANTS },
   { name: "replay", invariants: names([...REPLAY_INVARIANTS, ...COUNTER_INVARIANTS]), mutants: REPLAY_MUTANTS },

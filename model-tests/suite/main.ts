@@ -1,5 +1,5 @@
 /**
- * `npm run check:model`: explores models and reports the results. `npm run check:mutants`: explores faulty variants,
+ * `npm run check:model`: explores models and reports the results. With `--mutants` it explores faulty variants,
  * each of which must be detected.
  */
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -7,7 +7,7 @@ import { COVERAGE_SOURCES } from "../../src/web/viewer/atlas.ts";
 import { COVERAGE_FILE, CoverageData } from "../diagrams/coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 
-const SEEDS = 40;
+const SEEDS = 400;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 const command = commandLine(

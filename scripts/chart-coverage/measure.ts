@@ -8,8 +8,7 @@
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { DAMAGE_NEMESES } from "../../linearizability/nemeses/damage.ts";
-import { scheduleOf } from "../../linearizability/simulation/schedule.ts";
+import { scheduleOf } from "../../linearizability/simulation/generate.ts";
 import { simulate } from "../../linearizability/simulation/simulate.ts";
 import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
@@ -65,10 +64,7 @@ async function ran({ seeds, told }: MeasureOptions): Promise<Fired> {
   let lines = 0;
   for (const seed of seeds) {
     const recorder = new TraceRecorder();
-    const drawn = scheduleOf(seed);
-    // A trace cannot go on after its server's files were changed from outside.
-    const strikes = drawn.strikes.filter(({ nemesis }) => !DAMAGE_NEMESES.some(({ name }) => name === nemesis));
-    const schedule = { ...drawn, strikes, checksTraces: false };
+    const schedule = { ...scheduleOf(seed, { withWorkload: seed % 20 === 0 }), endings: [], checksTraces: false };
     const { failures } = await live.during(() => simulate(schedule, { traces: recorder }));
     if (failures.length > 0) throw new Error(`seed ${seed}: ${failures[0]!.detail}`);
     const { violation, lines: more } = checkTraces(recorder.sources(), replayed);

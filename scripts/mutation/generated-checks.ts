@@ -1,5 +1,5 @@
 /** The checks that nobody has written case by case, in pieces of a few seconds. */
-import { scheduleOf } from "../../linearizability/simulation/schedule.ts";
+import { scheduleOf } from "../../linearizability/simulation/generate.ts";
 import { simulate } from "../../linearizability/simulation/simulate.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import { verdictOf } from "../../model-tests/checker/report.ts";

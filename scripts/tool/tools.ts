@@ -6,16 +6,8 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ["replay", ["model-tests/conformance/replay/main.ts", "replay a counterexample on real servers"]],
   ["traces", ["model-tests/conformance/traces/main.ts", "check recorded traces against the charts"]],
   ["chart-coverage", ["scripts/chart-coverage/main.ts", "measure which transitions the checks take"]],
-  ["mutation-score", ["scripts/mutation/main.ts", "measure which share of random mutants the checks kill"]],
+  ["mutation-score", ["scripts/mutation/score-main.ts", "measure which share of random mutants the checks kill"]],
   ["fuzz", ["test/fuzz/main.ts", "send requests with hostile sizes, counts and orders"]],
-  [
-    "planted-bugs",
-    [
-      "linearizability/simulation/planted-bugs-main.ts",
-      "measures how long the simulator needs to find bugs that are planted in the servers",
-    ],
-  ],
-  ["planted-faults", ["linearizability/planted-faults/main.ts", "check that faulty servers are detected"]],
   ["bench-clients", ["bench/clients/main.ts", "compare the client with other clients"]],
   ["bench-history", ["bench/comparison/history-main.ts", "show how costs have changed on this machine"]],
   ["package-aliases", ["scripts/package/aliases-main.ts", "write the packages that replace other clients"]],

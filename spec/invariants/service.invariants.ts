@@ -46,7 +46,7 @@ export interface ServiceWorld {
 /** What the clients' records and the servers' logs show, even after a run. */
 export type RecordedWorld = WithLog & Pick<ServiceWorld, "clients">;
 
-const LONGEST_WITHOUT_LEADER_MS = 1000;
+export const LONGEST_WITHOUT_LEADER_MS = 1000;
 
 export const SERVICE_INVARIANTS = [
   {

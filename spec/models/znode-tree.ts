@@ -3,14 +3,18 @@
  * the other (ZooKeeper programmer's guide, PrepRequestProcessor, DataTree). It uses simple Maps and strings and is not
  * optimized. Production is tested against it, and histories of real clusters are replayed through it.
  *
- * Not included: permissions (ACLs are stored, not checked), quotas, digests.
+ * Quotas are those that zkCli sets: none lies below another, and only the server writes their usage.
  */
 import type { Acl, SessionId } from "../vocabulary.ts";
+import { type Caller, may, type Permission, storedAcl } from "./permissions.ts";
 
 export type ZnodeError =
   | "BADARGUMENTS"
   | "BADVERSION"
   | "NOCHILDRENFOREPHEMERALS"
+  | "INVALIDACL"
+  | "NOAUTH"
+  | "QUOTAEXCEEDED"
   | "NODEEXISTS"
   | "NONODE"
   | "NOTEMPTY"
@@ -23,7 +27,7 @@ export type CreateMode =
   | "ephemeral"
   | "ephemeralSequential"
   | "container"
-  | { readonly ttlMs: number };
+  | { readonly ttlMs: number; readonly isSequential?: boolean };
 
 /** `version` -1 matches any. */
 export type SubWrite =
@@ -50,6 +54,8 @@ export interface Stamp {
   readonly session: SessionId;
   readonly zxid: number;
   readonly time: number;
+  /** Without it, neither permissions nor quotas are checked, as for a txn from a log. */
+  readonly caller?: Caller | undefined;
 }
 
 /** A node's stat as clients see it. */
@@ -82,6 +88,8 @@ export interface Outcome {
 export interface Change {
   readonly kind: "created" | "deleted" | "dataChanged" | "childrenChanged";
   readonly path: string;
+  /** Of the node at that moment, if it is known. Only those who may read it get the event. */
+  readonly acl?: readonly Acl[];
 }
 
 export interface ModelNode {
@@ -104,29 +112,48 @@ export interface ModelNode {
 
 const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 const READ_ONLY: readonly Acl[] = [{ perms: 1, scheme: "world", id: "anyone" }];
+export const QUOTAS = "/zookeeper/quota";
 const PROTECTED = new Set(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]);
 
 export class ZnodeTree {
   /** By path. */
-  readonly nodes = new Map<string, ModelNode>();
+  readonly nodes: Map<string, ModelNode>;
   /** Timeouts in ms. */
-  readonly sessions = new Map<SessionId, number>();
+  readonly sessions: Map<SessionId, number>;
   /** Changes by the last write. */
   changes: Change[] = [];
   /** The previous states of the nodes changed by the last write, newest last, from which a failed multi is reverted. */
   #before: [path: string, node: ModelNode | null][] = [];
 
-  constructor() {
+  /** The sets of children that no clone shares; null if that holds for all. */
+  #unshared: Set<Set<string>> | null = null;
+
+  constructor(original?: ZnodeTree) {
+    this.nodes = new Map(original?.nodes);
+    this.sessions = new Map(original?.sessions);
+    if (original !== undefined) return;
     for (const path of PROTECTED) this.#put(path, makeNode("", OPEN, null, 0, 0));
     this.#put("/zookeeper/config", { ...makeNode("", READ_ONLY, null, 0, 0), aversion: -1 });
   }
 
   clone(): ZnodeTree {
-    const copy = new ZnodeTree();
-    copy.nodes.clear();
-    for (const [path, node] of this.nodes) copy.nodes.set(path, { ...node, children: new Set(node.children) });
-    for (const [session, timeoutMs] of this.sessions) copy.sessions.set(session, timeoutMs);
+    const copy = new ZnodeTree(this);
+    [this.#unshared, copy.#unshared] = [new Set(), new Set()];
     return copy;
+  }
+
+  /** The path and all paths below it; none if there is no such node. */
+  subtree(path: string): string[] {
+    if (!this.nodes.has(path)) return [];
+    return [path, ...this.children(path).flatMap((name) => this.subtree(`${path === "/" ? "" : path}/${name}`))];
+  }
+
+  /** Whether a leader may delete the node by itself at this time. `unusedMs`: znode.container.maxNeverUsedIntervalMs. */
+  isRemovable(path: string, time: number, unusedMs = 0): boolean {
+    const node = this.nodes.get(path);
+    if (node === undefined || node.owner === null || node.children.size > 0) return false;
+    if (node.owner === "container") return node.cversion > 0 || (unusedMs > 0 && time - node.mtime > unusedMs);
+    return typeof node.owner === "object" && time - node.mtime > node.owner.ttlMs;
   }
 
   children(path: string): string[] {
@@ -163,7 +190,7 @@ export class ZnodeTree {
       case "multi":
         return this.#multi(write.ops, stamp);
       case "setACL":
-        return this.#setAcl(write.path, write.acl, write.version);
+        return this.#setAcl(write.path, write.acl, write.version, stamp);
       case "createSession":
         this.sessions.set(stamp.session, write.timeoutMs);
         return { err: null };
@@ -185,30 +212,35 @@ export class ZnodeTree {
       case "setData":
         return this.#setData(write.path, write.data, write.version, stamp);
       case "check":
-        return { err: this.#versionError(write.path, write.version, "version") };
+        return { err: this.#accessError(write.path, "read", stamp) ?? this.#versionError(write.path, write.version) };
     }
   }
 
   #create(write: SubWrite & { op: "create" }, stamp: Stamp): Outcome {
     if (!hasParent(write.path)) return { err: "BADARGUMENTS" };
+    const acl = stamp.caller ? storedAcl(stamp.caller, write.acl) : write.acl;
+    if (acl === null) return { err: "INVALIDACL" };
     const parentPath = parentOf(write.path);
     const parent = this.nodes.get(parentPath);
     if (parent === undefined) return { err: "NONODE" };
+    if (this.#accessError(parentPath, "create", stamp) !== null) return { err: "NOAUTH" };
     const suffix = isSequential(write.mode) ? String(parent.cversion).padStart(10, "0") : "";
     const path = write.path + suffix;
     if (!isPath(path)) return { err: "BADARGUMENTS" };
     if (this.nodes.has(path)) return { err: "NODEEXISTS" };
     if (typeof parent.owner === "bigint") return { err: "NOCHILDRENFOREPHEMERALS" };
-    const owner = ownerOf(write.mode, stamp.session);
-    this.#put(path, makeNode(write.data, write.acl, owner, stamp.zxid, stamp.time));
+    if (this.#exceedsQuota(path, 1, utf8Length(write.data ?? ""), stamp)) return { err: "QUOTAEXCEEDED" };
     this.#put(parentPath, { ...parent, cversion: parent.cversion + 1, pzxid: stamp.zxid });
-    this.changes.push({ kind: "created", path }, { kind: "childrenChanged", path: parentPath });
+    this.#put(path, makeNode(write.data, acl, ownerOf(write.mode, stamp.session), stamp.zxid, stamp.time));
+    this.#count(path.startsWith(`${QUOTAS}/`) ? path.slice(QUOTAS.length) : path);
+    this.changes.push({ kind: "created", path, acl }, { kind: "childrenChanged", path: parentPath, acl: parent.acl });
     return { err: null, path, stat: this.stat(path)! };
   }
 
   #delete(path: string, version: number, stamp: Stamp): Outcome {
     if (!hasParent(path) || PROTECTED.has(path)) return { err: "BADARGUMENTS" };
-    const err = this.nodes.has(path) ? this.#versionError(path, version, "version") : "NONODE";
+    if (this.#accessError(parentOf(path), "delete", stamp) === "NOAUTH") return { err: "NOAUTH" };
+    const err = this.nodes.has(path) ? this.#versionError(path, version) : "NONODE";
     if (err !== null) return { err };
     if (this.nodes.get(path)!.children.size > 0) return { err: "NOTEMPTY" };
     this.#remove(path, stamp.zxid);
@@ -216,16 +248,22 @@ export class ZnodeTree {
   }
 
   #setData(path: string, data: string | null, version: number, stamp: Stamp): Outcome {
-    const err = this.#versionError(path, version, "version");
+    const growth = utf8Length(data ?? "") - utf8Length(this.nodes.get(path)?.data ?? "");
+    const err =
+      this.#accessError(path, "write", stamp) ??
+      (this.#exceedsQuota(path, 0, growth, stamp) ? "QUOTAEXCEEDED" : this.#versionError(path, version));
     if (err !== null) return { err };
     const node = this.nodes.get(path)!;
     this.#put(path, { ...node, data, version: node.version + 1, mzxid: stamp.zxid, mtime: stamp.time });
-    this.changes.push({ kind: "dataChanged", path });
+    this.#count(path);
+    this.changes.push({ kind: "dataChanged", path, acl: node.acl });
     return { err: null, stat: this.stat(path)! };
   }
 
-  #setAcl(path: string, acl: readonly Acl[], version: number): Outcome {
-    const err = this.#versionError(path, version, "aversion");
+  #setAcl(path: string, asked: readonly Acl[], version: number, stamp: Stamp): Outcome {
+    const acl = stamp.caller ? storedAcl(stamp.caller, asked) : asked;
+    if (acl === null) return { err: isPath(path) ? "INVALIDACL" : "BADARGUMENTS" };
+    const err = this.#accessError(path, "admin", stamp) ?? this.#versionError(path, version, "aversion");
     if (err !== null) return { err };
     const node = this.nodes.get(path)!;
     this.#put(path, { ...node, acl, aversion: node.aversion + 1 });
@@ -248,24 +286,65 @@ export class ZnodeTree {
     return { err: null, results };
   }
 
-  #versionError(path: string, expected: number, field: "version" | "aversion"): ZnodeError | null {
+  #accessError(path: string, permission: Permission, { caller }: Stamp): ZnodeError | null {
     const node = this.nodes.get(path);
     if (node === undefined) return isPath(path) ? "NONODE" : "BADARGUMENTS";
-    return expected === -1 || expected === node[field] ? null : "BADVERSION";
+    return caller === undefined || may(caller, permission, node.acl) ? null : "NOAUTH";
+  }
+
+  #versionError(path: string, expected: number, field: "version" | "aversion" = "version"): ZnodeError | null {
+    return expected === -1 || expected === this.nodes.get(path)![field] ? null : "BADVERSION";
+  }
+
+  /** The quota of this path or of one above it, with what is used of it. */
+  #quotaOf(path: string): { limits: string; stats: string; count: number; bytes: number } | null {
+    if (path === "/" || this.nodes.get(QUOTAS)!.children.size === 0) return null;
+    const [limits, stats] = [this.nodes.get(`${QUOTAS}${path}/zookeeper_limits`), `${QUOTAS}${path}/zookeeper_stats`];
+    if (limits === undefined || !this.nodes.has(stats)) return this.#quotaOf(parentOf(path));
+    const sizes = this.subtree(path).map((below) => utf8Length(this.nodes.get(below)!.data ?? ""));
+    return { limits: limits.data ?? "", stats, count: sizes.length, bytes: sizes.reduce((a, b) => a + b, 0) };
+  }
+
+  #exceedsQuota(path: string, count: number, bytes: number, { caller }: Stamp): boolean {
+    const quota = caller?.enforceQuota ? this.#quotaOf(path) : null;
+    if (quota === null) return false;
+    const exceeds = (limit: RegExp, used: number, more: number) =>
+      more !== 0 && used + more > Number(limit.exec(quota.limits)?.[1] ?? Number.POSITIVE_INFINITY);
+    return exceeds(/countHardLimit=(\d+)/, quota.count, count) || exceeds(/byteHardLimit=(\d+)/, quota.bytes, bytes);
+  }
+
+  /** A quota's usage changes without a new version, and fires no watch. */
+  #count(path: string): void {
+    const quota = this.#quotaOf(path);
+    if (quota === null) return;
+    this.#put(quota.stats, { ...this.nodes.get(quota.stats)!, data: `count=${quota.count},bytes=${quota.bytes}` });
   }
 
   #remove(path: string, zxid: number): void {
-    const parent = this.nodes.get(parentOf(path))!;
-    this.#put(path, null);
+    const [{ acl }, parent] = [this.nodes.get(path)!, this.nodes.get(parentOf(path))!];
     this.#put(parentOf(path), { ...parent, pzxid: zxid });
-    this.changes.push({ kind: "deleted", path }, { kind: "childrenChanged", path: parentOf(path) });
+    this.#put(path, null);
+    this.#count(path);
+    this.changes.push(
+      { kind: "deleted", path, acl },
+      { kind: "childrenChanged", path: parentOf(path), acl: parent.acl },
+    );
   }
 
-  /** Copies of a node share the set of its children. */
+  /** The set of a node's children, which may be changed. Versions of a node share it. */
+  #childrenOf(path: string): Set<string> {
+    const node = this.nodes.get(path)!;
+    if (this.#unshared === null || this.#unshared.has(node.children)) return node.children;
+    const children = new Set(node.children);
+    this.#unshared.add(children);
+    this.nodes.set(path, { ...node, children });
+    return children;
+  }
+
   #put(path: string, node: ModelNode | null): void {
     this.#before.push([path, this.nodes.get(path) ?? null]);
-    const siblings = path === "/" ? null : this.nodes.get(parentOf(path))!.children;
-    siblings?.[node === null ? "delete" : "add"](path.slice(path.lastIndexOf("/") + 1));
+    if (path !== "/" && (node === null || !this.nodes.has(path)))
+      this.#childrenOf(parentOf(path))[node === null ? "delete" : "add"](path.slice(path.lastIndexOf("/") + 1));
     if (node === null) this.nodes.delete(path);
     else this.nodes.set(path, node);
   }
@@ -293,7 +372,7 @@ function ownerOf(mode: CreateMode, session: SessionId): ModelNode["owner"] {
 }
 
 function isSequential(mode: CreateMode): boolean {
-  return mode === "persistentSequential" || mode === "ephemeralSequential";
+  return typeof mode === "object" ? mode.isSequential === true : mode.endsWith("Sequential");
 }
 
 function utf8Length(text: string): number {

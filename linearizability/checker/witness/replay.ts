@@ -2,6 +2,8 @@
  * Rules 4 and 5: applies every write in the order of zxids to the reference tree, and compares every read with the tree
  * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of the Stat.
  */
+
+import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
 import {
   type ClientStat,
@@ -14,7 +16,6 @@ import { formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { Outcome as Ended, Op, STAT_WIDTH } from "../../history/operations.ts";
 import { describeDifference, quote } from "../describe.ts";
@@ -50,6 +51,7 @@ export function replay(
 interface Settings {
   readonly juteMaxBuffer: number;
   readonly localSessions: boolean;
+  readonly caller: Caller | undefined;
 }
 
 class Replay {
@@ -94,7 +96,7 @@ class Replay {
     const { operations } = this.#history;
     const i = op[row]!;
     const owner = operations.sessions.ids[session[row]!]! as SessionId;
-    const stamp = { session: owner, zxid, time: time[row]! };
+    const stamp = { session: owner, zxid, time: time[row]!, caller: i < 0 ? undefined : this.#callerOf(i) };
     if (this.#blind?.takes(i, zxid)) {
       this.#checkOwnZxid(i, zxid);
       return this.#watched.note(zxid, this.#blind.force(i, stamp));
@@ -106,11 +108,13 @@ class Replay {
     if (write === null) return;
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
+    if (txn?.body.type === OpCode.deleteContainer && !this.#tree.isRemovable(txn.body.path, txn.time))
+      this.#impossible(txn, `${txn.body.path} is neither a container that was emptied nor past its time to live`, zxid);
     const outcome = this.#tree.write(write, stamp);
     if (this.#tree.changes.length > 0) this.#watched.note(zxid, inOrderOf(txn, this.#tree.changes));
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
     if (i < 0) {
-      if (txn !== null && failed(outcome)) this.#impossible(txn, outcome, zxid);
+      if (txn !== null && failed(outcome)) this.#impossible(txn, describeOutcome(outcome), zxid);
       return;
     }
     if (txn !== null && !this.#checkTxn(i, txn, outcome)) return;
@@ -118,15 +122,16 @@ class Replay {
     if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
   }
 
-  /**
-   * The model does not support sequential nodes with a TTL, and refusals by permission or quota; these are taken from
-   * the log.
-   */
+  /** undefined if the request names identities. */
+  #callerOf(i: number): Caller | undefined {
+    const { acl, ops } = this.#history.operations.extra[i]!;
+    const isKnown = isForAnyone(acl) && (ops?.every(({ args }) => !("acl" in args) || isForAnyone(args.acl)) ?? true);
+    return isKnown ? this.#settings.caller : undefined;
+  }
+
   #isBeyondModel(i: number): boolean {
-    const { operations } = this.#history;
-    const sequentialTtl =
-      operations.op[i] === Op.create && MODES[operations.mode[i]!] === "persistentSequentialWithTTL";
-    return sequentialTtl || (operations.outcome[i] === Ended.fail && BEYOND_MODEL.has(operations.err[i]!));
+    const { outcome, err } = this.#history.operations;
+    return outcome[i] === Ended.fail && BEYOND_MODEL.has(err[i]!) && this.#callerOf(i) === undefined;
   }
 
   #isFirst(i: number): boolean {
@@ -298,13 +303,13 @@ class Replay {
   }
 
   /** A txn was logged as successful but is impossible. */
-  #impossible({ zxid, body }: Txn, outcome: Outcome, at: number): void {
+  #impossible({ zxid, body }: Txn, reason: string, at: number): void {
     this.#differences++;
     this.#findings.add({
       property: "Z1 integrity",
       rule: "4 replay",
       anomaly: "txn that cannot be applied",
-      summary: `Txn ${formatZxid(zxid)} (type ${body.type}) cannot be applied to the tree at its place: ${describeOutcome(outcome)}.`,
+      summary: `Txn ${formatZxid(zxid)} (type ${body.type}) cannot be applied to the tree at its place: ${reason}.`,
       ops: [],
       line: -1,
       zxid: at,
@@ -317,8 +322,9 @@ class Replay {
     const { operations } = this.#history;
     const err = operations.err[i]!;
     if (WRITES_ONLY.has(err)) return this.#wrongRead(i, "an answer that a read can have", err);
-    if (err !== "" && err !== "NONODE") return;
     const path = operations.path[i]!;
+    if (err === "" || err === "NOAUTH") this.#checkPermission(i, path, err);
+    if (err !== "" && err !== "NONODE") return;
     if (this.#blind?.hidesRead(i)) {
       const difference = this.#blind.judgeRead(i);
       if (difference !== null) this.#wrongRead(i, difference.expected, difference.actual);
@@ -340,6 +346,21 @@ class Replay {
     if (this.#isStatOf(i, node)) return;
     const stat = this.#statDifference(i, this.#tree.stat(path));
     if (stat !== null) this.#wrongRead(i, stat.expected, stat.actual);
+  }
+
+  #checkPermission(i: number, path: string, err: string): void {
+    const { caller } = this.#settings;
+    const { op, extra } = this.#history.operations;
+    const acl = this.#tree.nodes.get(path)?.acl;
+    if (caller === undefined || !isForAnyone(acl)) return;
+    const mayRead =
+      acl === undefined || (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
+    if (mayRead !== (err === "")) return this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+    if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
+    const [expected, actual] = [acl, extra[i]!.acl ?? []].map(
+      (list) => `permissions ${list.map(({ perms }) => perms)}`,
+    );
+    if (expected !== actual) this.#wrongRead(i, expected!, actual!);
   }
 
   #isListOf(i: number, node: ModelNode): boolean {
@@ -423,6 +444,8 @@ class Replay {
     );
   }
 }
+
+const isForAnyone = (acl: readonly { scheme: string }[] = []): boolean => acl.every(({ scheme }) => scheme === "world");
 
 /** Containers and TTL nodes have owners that are not sessions; the model shows 0 for them. */
 function ownerOfOtherKind(owner: bigint): boolean {

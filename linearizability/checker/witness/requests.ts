@@ -39,9 +39,9 @@ function subRequest({ op, args }: SubOperation): SubWrite {
   return { op, path: args.path, data: args.data, acl: args.acl ?? OPEN, mode: modeOf(args.mode, args.ttlMs) };
 }
 
-/** The model does not distinguish sequential nodes with a TTL; such creates are taken from their txn. */
 function modeOf(mode: ModeName, ttlMs = 0): CreateMode {
-  if (mode === "persistentWithTTL" || mode === "persistentSequentialWithTTL") return { ttlMs };
+  if (mode === "persistentWithTTL" || mode === "persistentSequentialWithTTL")
+    return { ttlMs, isSequential: mode.includes("Sequential") };
   return mode;
 }
 

@@ -58,10 +58,7 @@ const ORDERED_ERRORS: ReadonlySet<string> = new Set([
   "QUOTAEXCEEDED",
 ]);
 
-/**
- * Errors that depend on permissions and limits, which the model does not have. They are taken from the answer or the
- * log.
- */
+/** Errors that depend on identities and settings. Where those are unknown, the answer or the log is believed. */
 export const BEYOND_MODEL: ReadonlySet<string> = new Set([
   "NOAUTH",
   "INVALIDACL",

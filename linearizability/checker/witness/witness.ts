@@ -3,6 +3,7 @@
  * whole history with all znodes. Rules 1 to 11 of docs/evidence/history-checker.md are in a file each.
  */
 
+import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
 import { type Doubt, Findings, type Violation } from "../violation.ts";
@@ -27,6 +28,7 @@ export interface WitnessOptions {
   readonly tickTimeMs: number;
   /** Of the servers, in bytes; default: ZooKeeper's. */
   readonly juteMaxBuffer?: number | undefined;
+  readonly access?: RunManifest["access"];
   /** Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`). */
   readonly localSessions?: boolean | undefined;
 }
@@ -45,6 +47,8 @@ export interface WitnessVerdict {
 
 export function checkByWitness(history: History, options: WitnessOptions): WitnessVerdict {
   const { logs, tickTimeMs, localSessions = false, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
+  // Logins are not recorded, so only ACLs for world:anyone are judged.
+  const caller = logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
   const findings = new Findings();
   const log = logs === null ? null : mergeLogs(logs, answeredIn(history), findings);
   const timeline =
@@ -57,7 +61,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   checkSessionOrder(history, timeline, findings);
   checkIntroductions(history, findings);
   checkBrokenConnections(history, findings);
-  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions }))
+  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions, caller }))
     checkWatches(history, timeline, changes, findings);
   checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
   checkOverdueSessions(history, timeline, localSessions, findings);

@@ -4,10 +4,10 @@
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { Wire } from "../../../src/testing/host/wire.ts";
 import type { Random } from "../../../src/testing/random.ts";
 import type { LinkKind, Route } from "../testbed.ts";
 import { Pipe } from "./pipe.ts";
-import { Wire } from "./wire.ts";
 
 export interface LinkOptions {
   /** Id of the connecting server; 0 for clients. */

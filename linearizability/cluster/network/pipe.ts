@@ -1,7 +1,7 @@
 /** One direction of one connection: forwards bytes between two sockets, subject to the faults of its link. */
 import type { Socket } from "node:net";
+import type { Wire } from "../../../src/testing/host/wire.ts";
 import type { Random } from "../../../src/testing/random.ts";
-import type { Wire } from "./wire.ts";
 
 /** Above this number of buffered bytes the source is not read, so that a slow link fills up like a real one. */
 const HIGH_WATER = 256 * 1024;

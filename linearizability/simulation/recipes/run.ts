@@ -1,9 +1,12 @@
 /** Runs the commands that fast-check draws for a recipe, while the simulator's nemeses strike the servers. */
 import fc from "fast-check";
 import { ZooKeeperError } from "../../../src/client/index.ts";
-import type { Disturbance } from "../../cluster/network/wire.ts";
+import type { Disturbance } from "../../../src/testing/host/wire.ts";
+import { Random } from "../../../src/testing/random.ts";
 import type { Workload, WorkloadContext } from "../../workloads/workload-context.ts";
-import { type Schedule, scheduleOf } from "../schedule.ts";
+import { ACTS } from "../acts.ts";
+import { scheduleOf } from "../generate.ts";
+import type { Schedule } from "../schedule.ts";
 import { simulate } from "../simulate.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
 import { type RecipeModel, Stage } from "./stage.ts";
@@ -92,16 +95,23 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   ];
 }
 
-/** A schedule of the simulator, without its workloads, and with some of its strikes spread over the commands' time. */
+/** A schedule for a workload, whose nemeses strike at random during the commands' time. */
 function scheduleFor(seed: number, strikes: number): Schedule {
-  const drawn = scheduleOf(seed);
-  const chosen = drawn.strikes.filter((_, index) => index % Math.floor(drawn.strikes.length / MOST_STRIKES) === 0);
-  return {
-    ...drawn,
-    ...{ workloads: [], lasting: null, restores: false, checksTraces: false, faultMs: FAULT_MS, load: 0.02 },
-    tickTimeMs: Math.min(drawn.tickTimeMs, SESSION_MS / 10),
-    strikes: chosen.slice(0, strikes).map((strike) => ({ ...strike, atMs: (strike.atMs / drawn.faultMs) * FAULT_MS })),
+  const drawn = scheduleOf(seed, { withWorkload: true });
+  const random = new Random(seed);
+  const steps = Array.from({ length: strikes + 1 }, (_, at) => ({
+    ...({ waitMs: FAULT_MS / (strikes + 1), client: 0, server: "any server", seed: random.below(2 ** 31) } as const),
+    act: at === strikes ? "request" : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
+    holdMs: random.pick([20, 500, 4000]) * random.next(),
+  }));
+  const times = {
+    tickTimeMs: SESSION_MS / 10,
+    syncLimitTicks: 5,
+    sessionMs: SESSION_MS,
+    networkMs: random.pick([0.2, 1, 5]),
+    diskMs: random.pick([0.2, 1, 5]),
   };
+  return { ...drawn, ...times, steps, workloads: [], lasting: null, endings: [], checksTraces: false };
 }
 
 /** @param seen receives what the runs have come upon */

@@ -111,7 +111,7 @@ export class Stage {
   }
 
   fail(property: string, detail: string): void {
-    this.#cluster.monitor.fail(property, `At ${Math.round(this.nowMs)} ms: ${detail}`);
+    this.#cluster.oracle.verdict.fail(property, `At ${Math.round(this.nowMs)} ms: ${detail}`);
   }
 
   note(what: string): void {

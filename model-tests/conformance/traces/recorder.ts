@@ -10,6 +10,11 @@ export class TraceRecorder {
     else lines.push(line);
   };
 
+  /** Leaves out a server whose trace is incomplete. */
+  forget(server: number): void {
+    this.#lines.delete(server);
+  }
+
   /** One source per server, as the files of real servers would be. */
   sources(): TraceSource[] {
     return [...this.#lines]

@@ -1,8 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { edited } from "../../../model-tests/mutants/edited-build.ts";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
-import { ROLE_DELETIONS } from "../../mutants/reconfig-mutants.ts";
 import { MOVED } from "./reconfig-checks.ts";
 import { reconfigModel } from "./reconfig-model.ts";
 
@@ -16,8 +14,4 @@ test("servers that are in the same configurations can change their names, which 
   );
   expect([whole, reduced].map((report) => report && verdictOf(report))).toEqual(["holds", "holds"]);
   expect([whole?.distinct, reduced?.distinct]).toEqual([1882, 966]);
-});
-
-test.for(ROLE_DELETIONS)("$name: the deleted code occurs exactly once in the build", (deletion) => {
-  expect(() => edited(deletion)).not.toThrow();
 });

@@ -1,5 +1,6 @@
 /** Checks the checksums of a snapshot or log without loading it. */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { threshold } from "../../common/threshold.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import type { SnapshotFile } from "./file-names.ts";
 import { DamageError, type Job, type Reader } from "./job.ts";
@@ -9,7 +10,7 @@ import { decompressor } from "./snapshot/compression.ts";
 import { SEAL_BYTES, SnapshotError, sealOf } from "./snapshot/snapshot-format.ts";
 import { readChunks } from "./snapshot/snapshot-reader.ts";
 
-const CHUNK_BYTES = 2 ** 20;
+const CHUNK_BYTES = threshold("scrubbed chunk", 2 ** 20, 777);
 /** The event loop decompresses each chunk at once, and it may grow twentyfold. */
 const SNAPPY_CHUNK_BYTES = 2 ** 16;
 
@@ -25,7 +26,7 @@ export function* isSealed(disk: Reader, file: SnapshotFile): Job<boolean> {
     end = both.subarray(sealAt);
   });
   try {
-    yield* readChunks(disk, file, file.compression === "snappy" ? SNAPPY_CHUNK_BYTES : CHUNK_BYTES, input);
+    yield* readChunks(disk, file, file.compression === "snappy" ? SNAPPY_CHUNK_BYTES : CHUNK_BYTES.value, input);
     input.end();
   } catch (error) {
     if (error instanceof SnapshotError) return false;

@@ -14,11 +14,12 @@ import {
   writeRequestPacket,
 } from "../../common/protocol/quorum/quorum-packet.ts";
 import type { LinkTrace } from "../../common/telemetry/tracer.ts";
+import { threshold } from "../../common/threshold.ts";
 
 /** Above this number of unsent bytes, bulk transfers (a snapshot, a range of the txn log) wait for the peer. */
-const BULK_HIGH_WATER = 4 * 1024 * 1024;
+const BULK_HIGH_WATER = threshold("link backlog", 4 * 1024 * 1024, 600);
 
-const DRAIN_ASKED_BYTES = 256 * 1024;
+const drainAskedBytes = (): number => BULK_HIGH_WATER.value / 16;
 const SLAB_BYTES = 64 * 1024;
 /** 2 MB for each learner. */
 const SLABS_KEPT = 32;
@@ -118,7 +119,7 @@ export class PacketLink {
   }
 
   get congested(): boolean {
-    return this.unsent > BULK_HIGH_WATER;
+    return this.unsent > BULK_HIGH_WATER.value;
   }
 
   /**
@@ -136,7 +137,7 @@ export class PacketLink {
     this.#pieceSlabs = [];
     this.#unsent += this.#pieceBytes;
     this.#pieceBytes = 0;
-    if (this.#drainCovers > 0 || this.#unsent < DRAIN_ASKED_BYTES) return;
+    if (this.#drainCovers > 0 || this.#unsent < drainAskedBytes()) return;
     effects.push({ type: "socket.drain", socket });
     this.#drainCovers = this.#unsent;
   }
@@ -145,7 +146,7 @@ export class PacketLink {
   drained(effects: Effects): void {
     this.#unsent -= this.#drainCovers;
     this.#drainCovers = 0;
-    if (this.#unsent < DRAIN_ASKED_BYTES) return;
+    if (this.#unsent < drainAskedBytes()) return;
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainCovers = this.#unsent;
   }

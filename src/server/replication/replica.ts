@@ -11,6 +11,7 @@ import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
 import type { NamespaceSizes, ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
+import { threshold } from "../../common/threshold.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import type { Database } from "../tree/database.ts";
@@ -62,7 +63,7 @@ export interface ReplicaOptions {
 const SNAPSHOT_SIZE_FACTOR = 0.33;
 
 /** A power of two. If more txns wait for their commit, some are decoded twice. */
-const DECODED_TXNS = 4096;
+const DECODED_TXNS = threshold("decoded txns", 4096, 2);
 
 export class Replica implements RoleState {
   readonly database: Database;
@@ -74,7 +75,7 @@ export class Replica implements RoleState {
   readonly #report: Reporter;
   readonly #tracer: Tracer | null;
   /** Received txns that wait for their commit, by the low bits of their zxids. */
-  readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(DECODED_TXNS).fill(null);
+  readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(DECODED_TXNS.value).fill(null);
   #digestMismatchTold = false;
   /** Called for a txn that changes the members of the ensemble. */
   reconfigured: (configuration: string) => void = () => {};
@@ -105,7 +106,7 @@ export class Replica implements RoleState {
     if (txn.zxid !== zxid)
       throw new JuteError("OUT_OF_RANGE", `txn ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`, 0);
     this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
-    this.#decoded[zxid & (DECODED_TXNS - 1)] = { entry, txn };
+    this.#decoded[zxid & (DECODED_TXNS.value - 1)] = { entry, txn };
     return entry;
   }
 
@@ -138,8 +139,8 @@ export class Replica implements RoleState {
   }
 
   deliver(zxid: Zxid, entry: Buffer): void {
-    const decoded = this.#decoded[zxid & (DECODED_TXNS - 1)];
-    this.#decoded[zxid & (DECODED_TXNS - 1)] = null;
+    const decoded = this.#decoded[zxid & (DECODED_TXNS.value - 1)];
+    this.#decoded[zxid & (DECODED_TXNS.value - 1)] = null;
     const txn = decoded?.entry === entry ? decoded.txn : decodeTxn(entry);
     assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
     this.deliverTxn(txn, entry);

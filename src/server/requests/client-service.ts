@@ -432,7 +432,9 @@ export class ClientService {
     this.#openings.confirm(connection);
     this.#logins.established(connection);
     // The client could not ping while it waited, so its first lease may have run out.
-    if (connection.heardMs > connection.lease.fromMs || this.#holds(connection)) this.#heard(connection);
+    const mustWait =
+      this.#holds(connection) || !this.leases.isFresh(connection, this.#options.environment.monotonicMs());
+    if (connection.heardMs > connection.lease.fromMs || mustWait) this.#heard(connection);
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     this.#requests.scheduler.read(connection);

@@ -36,6 +36,11 @@ export class ExpiryQueue<T extends Expiring> {
     this.#insert(member);
   }
 
+  /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
+  postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
+    member.deadlineMs = Math.max(member.deadlineMs, Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs)));
+  }
+
   remove(member: T): void {
     if (member.bucketMs < 0) return;
     const bucket = this.#buckets.get(member.bucketMs);

@@ -215,14 +215,14 @@ export class SessionTracker {
   }
 
   /** No lease was renewed for so long. The sessions whose clients may have been sent away get this time back. */
-  postpone(unheardMs: number): void {
+  postpone(unheardMs: number, nowMs: number): void {
     if (unheardMs <= 0) return;
     // Deadlines are whole ticks. If each delay were rounded up, a slow network would keep all sessions for ever.
     const owedMs = this.#unheardMs + unheardMs;
     this.#unheardMs = owedMs % this.#tickTimeMs;
     for (const session of this.#sessions.values())
       if (session.timeoutMs * CONFIRM_WITHIN < unheardMs + this.#tickTimeMs)
-        session.deadlineMs += owedMs - this.#unheardMs;
+        this.#queue.postpone(session, owedMs - this.#unheardMs, withMargin(session.timeoutMs), nowMs);
   }
 
   /** Returns each session whose deadline has passed, once. The caller submits closeSession with cxid 0 for each. */

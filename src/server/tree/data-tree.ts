@@ -1,6 +1,7 @@
 /** Read access to the replicated znodes. Only Database.apply changes them. */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { threshold } from "../../common/threshold.ts";
 import type { AclCache } from "./acl/acl-cache.ts";
 import { type EphemeralKind, joinHalves, kindOfOwner } from "./ephemeral-owner.ts";
 import { CacheWarmer } from "./store/cache-warmer.ts";
@@ -62,7 +63,7 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const TWO_32 = 2 ** 32;
 /** A longer list of children needs more memory than a writer starts with. */
-const LONG_LIST_BYTES = 96 * 1024;
+const LONG_LIST_BYTES = threshold("long list", 96 * 1024, 10);
 
 export class DataTree {
   /** Prefetches nodes for callers that know several upcoming reads. */
@@ -322,7 +323,7 @@ export class DataTree {
 
   /** Whether the list of children is so long that clients should share it: see `childList`. */
   hasLongChildList(node: Znode): boolean {
-    return this.childListBytes(node) > LONG_LIST_BYTES;
+    return this.childListBytes(node) > LONG_LIST_BYTES.value;
   }
 
   /**

@@ -6,6 +6,7 @@
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { threshold } from "../../common/threshold.ts";
 import type { Database } from "./database.ts";
 import {
   ACL,
@@ -28,7 +29,7 @@ import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 export { TreeLoader } from "./tree-loader.ts";
 
 /** Slices are cut from blocks of memory, whose size doubles from the first to the last of these. */
-const FIRST_BLOCK_BYTES = 8 * 1024;
+const FIRST_BLOCK_BYTES = threshold("snapshot block", 8 * 1024, 128);
 const LAST_BLOCK_BYTES = 256 * 1024;
 /** Two lengths, the ACL's key and the stat. */
 const FIXED_NODE_BYTES = 4 + 4 + 8 + 60;
@@ -190,7 +191,7 @@ export class TreeSnapshotter implements TreeCursor {
   #reserve(bytes: number): void {
     if (this.#used + bytes <= this.#out.length) return;
     const begun = this.#used - this.#from;
-    const usual = Math.min(Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES), LAST_BLOCK_BYTES);
+    const usual = Math.min(Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES.value), LAST_BLOCK_BYTES);
     const block = Buffer.allocUnsafeSlow(Math.max(begun * 2 + bytes, usual));
     this.#out.copy(block, 0, this.#from, this.#used);
     this.#out = block;

@@ -79,9 +79,14 @@ export class StorageHarness {
   readonly #timers = new Timers(() => this.pauses++);
   #nowMs = 0;
 
-  constructor(disk: FakeDisk, config: Partial<StorageConfig> = {}, random: () => number = () => 0.5) {
+  constructor(
+    disk: FakeDisk,
+    config: Partial<StorageConfig> = {},
+    random: () => number = () => 0.5,
+    database = new Database(),
+  ) {
     this.disk = disk;
-    this.database = new Database();
+    this.database = database;
     this.storage = new Storage({
       database: this.database,
       effects: () => ({

@@ -6,6 +6,7 @@
  * ```
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { LogFile } from "../file-names.ts";
 import { type Job, type Reader, read } from "../job.ts";
 import {
@@ -18,7 +19,7 @@ import {
   RecordScanner,
 } from "./log-format.ts";
 
-const CHUNK_BYTES = 2 ** 20;
+const CHUNK_BYTES = threshold("log chunk", 2 ** 20, 1500);
 /** No write is longer than a group of records, or a single record that is longer than a group. */
 const LONGEST_GROUP_BYTES = 16 * 2 ** 20;
 
@@ -59,7 +60,7 @@ export class LogCursor {
   *read(): Job<boolean> {
     const scanner = this.#scanner;
     if (scanner.stop !== "more" || this.#isLastChunk) return false;
-    const wanted = Math.max(CHUNK_BYTES, scanner.needed);
+    const wanted = Math.max(CHUNK_BYTES.value, scanner.needed);
     this.#base += scanner.offset;
     const bytes = yield* read(this.#disk, "log", this.file.name, this.#base, wanted);
     this.#isLastChunk = bytes.length < wanted;
@@ -99,14 +100,14 @@ export class LogCursor {
     const { length: start, exact } = this.end;
     let end = start;
     let mostBytes = LONGEST_GROUP_BYTES;
-    for (let from = start; !exact; from += CHUNK_BYTES) {
-      const bytes = yield* read(this.#disk, "log", this.file.name, from, CHUNK_BYTES);
+    for (let from = start; !exact; from += CHUNK_BYTES.value) {
+      const bytes = yield* read(this.#disk, "log", this.file.name, from, CHUNK_BYTES.value);
       const used = lengthWithoutZeros(bytes);
       if (used > 0) end = from + used;
       if (from === start && used >= RECORD_HEAD_BYTES)
         mostBytes = Math.max(mostBytes, bytes.readInt32BE(8) + RECORD_OVERHEAD_BYTES);
       if (end - start > mostBytes) return null;
-      if (bytes.length < CHUNK_BYTES) break;
+      if (bytes.length < CHUNK_BYTES.value) break;
     }
     return end === start ? Buffer.alloc(0) : yield* read(this.#disk, "log", this.file.name, start, end - start);
   }

@@ -54,7 +54,7 @@ describe("group commit", () => {
     server.logDurably(1, 10, bytes);
     const sizes = writes(server).map((write) => write.bytes.reduce((size, part) => size + part.length, 0));
     expect(sizes.length).toBeGreaterThan(2);
-    for (const size of sizes) expect(size).toBeLessThanOrEqual(MAX_GROUP_BYTES + 16);
+    for (const size of sizes) expect(size).toBeLessThanOrEqual(MAX_GROUP_BYTES.value + 16);
     expect(appended(server).at(-1)).toBe(10);
     expect(server.restarted().lastZxid).toBe(10);
   });

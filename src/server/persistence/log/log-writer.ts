@@ -6,14 +6,15 @@
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
 import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 
-const FIRST_GROUP_BYTES = 64 * 1024;
+const FIRST_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
 /** Largest group in bytes, unless a single entry is larger. It limits how long a torn write can be. */
-export const MAX_GROUP_BYTES = 4 * 2 ** 20;
+export const MAX_GROUP_BYTES = threshold("largest group", 4 * 2 ** 20, 400);
 /** The file is extended when fewer bytes than this are left (FilePadding). */
 const GROW_BEFORE_BYTES = 4096;
 
@@ -116,7 +117,7 @@ export class LogWriter {
     assert(zxid > this.#lastAppended, "The log only grows.");
     const size = entry.length + RECORD_OVERHEAD_BYTES;
     let group = this.#gathering;
-    if (group.used + size > MAX_GROUP_BYTES && group.used > 0) {
+    if (group.used + size > MAX_GROUP_BYTES.value && group.used > 0) {
       this.#full.push(group);
       group = this.#gathering = emptyGroup();
     }
@@ -274,7 +275,7 @@ export class LogWriter {
       const data = { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used };
       report({ level: "warn", message: "Writing to the log was slow; every client waits for it.", data });
     }
-    if (group.bytes.length <= MAX_GROUP_BYTES) this.#spare = group.bytes;
+    if (group.bytes.length <= MAX_GROUP_BYTES.value) this.#spare = group.bytes;
     this.#durable = group.lastZxid;
     this.unwritten = Math.max(0, this.unwritten - group.used);
     // Txns appended by this callback join the next group.
@@ -302,7 +303,7 @@ export class LogWriter {
   }
 
   #grow(group: Group, size: number): void {
-    let capacity = Math.max(group.bytes.length, FIRST_GROUP_BYTES);
+    let capacity = Math.max(group.bytes.length, FIRST_GROUP_BYTES.value);
     while (capacity - group.used < size) capacity *= 2;
     const grown = Buffer.allocUnsafeSlow(capacity);
     group.bytes.copy(grown, 0, 0, group.used);

@@ -1,5 +1,6 @@
 /** Loads snapshots, and checks whether a file is a complete one. */
 import { OperatingError } from "../../../common/errors.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { Database } from "../../tree/database.ts";
 import { TreeLoader } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
@@ -17,7 +18,7 @@ import {
   SnapshotError,
 } from "./snapshot-format.ts";
 
-const CHUNK_BYTES = 2 ** 19;
+const CHUNK_BYTES = threshold("snapshot chunk", 2 ** 19, 333);
 
 /** Parses a snapshot, plain or with Snappy, from a stream of chunks directly into a database. */
 export class SnapshotParser {
@@ -99,7 +100,7 @@ export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<Snapshot
 export function* loadSnapshot(disk: Reader, file: SnapshotFile, database: Database): Job<SnapshotVerdict> {
   const parser = new SnapshotParser(database);
   try {
-    yield* readChunks(disk, file, CHUNK_BYTES, parser);
+    yield* readChunks(disk, file, CHUNK_BYTES.value, parser);
     return { type: "whole", digest: parser.end() };
   } catch (error) {
     if (!(error instanceof OperatingError)) throw error;

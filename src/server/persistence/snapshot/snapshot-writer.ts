@@ -5,6 +5,7 @@
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { Database } from "../../tree/database.ts";
 import { TreeSnapshotter } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
@@ -26,7 +27,7 @@ const SNAPPY_SLICE_BYTES = 128 * 1024;
  * The file is synced after this many bytes, because each sync of the log waits for all earlier writes to the disk. With
  * 8 MB, log syncs waited twice as long.
  */
-const SYNC_EVERY_BYTES = 2 ** 20;
+const SYNC_EVERY_BYTES = threshold("snapshot sync", 2 ** 20, 500);
 
 export interface SnapshotWriterOptions {
   readonly disk: DiskClient;
@@ -60,7 +61,7 @@ export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null>
     for (let offset = 0, synced = 0; !slices.ended; ) {
       if (slices.source.abandoned) return null;
       const bytes = yield* compress(slices.next(), slices.ended);
-      const sync = slices.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES);
+      const sync = slices.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES.value);
       yield* write(disk, "snap", temporary, offset, bytes, { sync });
       for (const part of bytes) offset += part.length;
       if (sync) synced = offset;

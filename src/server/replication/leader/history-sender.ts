@@ -7,6 +7,7 @@
 import { planSync, planWithin, type SyncHistory, type SyncPlan } from "../../../../spec/ensemble/sync-plan.ts";
 import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { CommittedLog } from "../committed-log.ts";
 import type { PacketLink } from "../packet-link.ts";
 
@@ -54,7 +55,7 @@ export interface HistorySenderOptions {
 }
 
 /** About 1 ms of work. */
-const SLICE_NODES = 1000;
+const SLICE_NODES = threshold("sent nodes", 1000, 2);
 
 const SIGNATURE = Buffer.from("\0\0\0\nBenWasHere", "latin1");
 
@@ -151,7 +152,7 @@ export class HistorySender {
   }
 
   #slice(snapshot: SnapshotSlices): void {
-    const bytes = snapshot.next(SLICE_NODES);
+    const bytes = snapshot.next(SLICE_NODES.value);
     if (bytes !== null) {
       this.#link.sendRaw(bytes);
       this.#options.later();

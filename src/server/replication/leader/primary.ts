@@ -249,7 +249,7 @@ export class Primary implements Upstream {
     const last = this.#lastCheck;
     if (!last.isAnswered()) return false;
     const intervalMs = this.#options.tickTimeMs / 2;
-    this.tracker.postpone(Math.round((nowMs - last.atMs) / intervalMs - 1) * intervalMs);
+    this.tracker.postpone(Math.round((nowMs - last.atMs) / intervalMs - 1) * intervalMs, nowMs);
     this.#lastCheck = { atMs: nowMs, isAnswered: this.proof.watchPings() };
     return true;
   }

@@ -23,6 +23,7 @@ import {
   RENEWAL,
   SESSION_CHECK,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { MasterParts } from "../leader/learner-master.ts";
@@ -222,8 +223,8 @@ export class LearnerRole implements Upstream {
 
   /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
   report(touches: Buffer): void {
-    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES)
-      this.connection.link.send(PacketType.PING, -1, touches.subarray(at, at + MAX_REPORT_BYTES));
+    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES.value)
+      this.connection.link.send(PacketType.PING, -1, touches.subarray(at, at + MAX_REPORT_BYTES.value));
   }
 
   protected hot(type: HotPacket, packet: QuorumPacket): void {
@@ -308,4 +309,4 @@ export class LearnerRole implements Upstream {
 
 const NOTHING = Buffer.alloc(0);
 /** 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
-const MAX_REPORT_BYTES = 256 * 12;
+const MAX_REPORT_BYTES = threshold("session report", 256 * 12, 12);

@@ -5,6 +5,7 @@ import { type Slab, unpooledCopy } from "../../../common/io/slab.ts";
 import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { Account } from "../scheduler/account.ts";
 import { awaitsSession, connectionTable, isPaused } from "./connection-table.ts";
 import { Handshake } from "./handshake.ts";
@@ -26,7 +27,7 @@ export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
 /** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
 export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
 /** Number of unsent bytes from which the socket is asked for a notification when they have been sent. */
-const DRAIN_ASKED_BYTES = 65_536;
+const DRAIN_ASKED_BYTES = threshold("client drain", 65_536, 300);
 /** Memory of a write that waits in the process, in addition to its bytes. */
 const WAITING_WRITE_BYTES = 256;
 /** A reply that begins near the end of a slab would make the writer grow and copy. */
@@ -35,7 +36,7 @@ const CHUNK_BYTES = SLAB_BYTES - 4096;
 const NO_SLABS: (Slab | null)[] = [];
 
 /** A shorter part of shared memory is copied, because it would keep much more than itself in memory. */
-const LEAST_SHARED_BYTES = 16_384;
+const LEAST_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
 /** One client's connection: its chart state, its input and output, and the requests that its session waits for. */
 export class ClientConnection {
@@ -174,7 +175,7 @@ export class ClientConnection {
       effects.push({ type: "socket.write", socket, bytes, slab: writer.takenSlab });
       this.#unsent += bytes.length + WAITING_WRITE_BYTES;
     }
-    if (this.#unsent >= DRAIN_ASKED_BYTES && this.#drainCovers === 0) {
+    if (this.#unsent >= DRAIN_ASKED_BYTES.value && this.#drainCovers === 0) {
       effects.push({ type: "socket.drain", socket });
       this.#drainCovers = this.#unsent;
     }
@@ -196,7 +197,7 @@ export class ClientConnection {
     this.#drainCovers = 0;
     if (this.unsent < this.longAnswerBytes) this.longAnswerBytes = 0;
     if (this.sharedList !== null && this.unsent < this.sharedList.length) this.sharedList = null;
-    if (this.#unsent < DRAIN_ASKED_BYTES) return;
+    if (this.#unsent < DRAIN_ASKED_BYTES.value) return;
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainCovers = this.#unsent;
   }
@@ -214,7 +215,7 @@ export class ClientConnection {
     const length = this.#sharedTo - this.#sharedFrom;
     this.#shared = null;
     this.#chunkBytes -= length;
-    const isShort = length < LEAST_SHARED_BYTES;
+    const isShort = length < LEAST_SHARED_BYTES.value;
     if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES))
       return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
     if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);

@@ -101,12 +101,18 @@ export class Leases {
     if (timer !== undefined) this.send({ type: timer.eventType } as LeaseEvent);
   }
 
+  /** Whether the lease allows an answer. */
+  isFresh({ lease, timeoutMs }: ClientConnection, nowMs: number): boolean {
+    return nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL;
+  }
+
   /**
    * Whether the client's output must wait. A client that has fallen silent cannot get a new lease. It still gets its watch
    * events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
    */
-  holdsOutput({ lease, heardMs, timeoutMs, state, sessionId }: ClientConnection, nowMs: number): boolean {
-    if (nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL || !isServed[state]) return false;
+  holdsOutput(connection: ClientConnection, nowMs: number): boolean {
+    const { lease, heardMs, state, sessionId } = connection;
+    if (this.isFresh(connection, nowMs) || !isServed[state]) return false;
     return heardMs > lease.fromMs || this.#options.database.ownsEphemerals(sessionId);
   }
 

@@ -3,13 +3,14 @@ import type { Id } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { threshold } from "../../../common/threshold.ts";
 
 export const writeTable = compileTable(forwardedWriteMachine);
 const RECEIVED = writeTable.initial;
 const MOVE = writeTable.state("move");
 const SYNCED = writeTable.state("synced");
 
-const SLAB_BYTES = 65_536;
+const SLAB_BYTES = threshold("kept requests", 65_536, 200);
 /** Up to this length, a loop is faster than a native call. */
 const SHORT_BYTES = 64;
 
@@ -26,7 +27,7 @@ export class KeptBytes {
     const { bytes, start, end } = request;
     const size = end - start;
     if (this.#slab.length - this.#used < size) {
-      this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, size));
+      this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES.value, size));
       this.#used = 0;
     }
     const at = this.#used;

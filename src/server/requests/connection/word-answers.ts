@@ -3,11 +3,12 @@
  * slice of one answer, and only for a connection that has accepted the slices before.
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
-const SLICE_CHARACTERS = 65_536;
+const SLICE_CHARACTERS = threshold("word slice", 65_536, 200);
 
 interface Answer {
   readonly pieces: Iterator<string>;
@@ -61,14 +62,14 @@ export class WordAnswers {
   /** An unfinished answer moves to the end of the queue, where the loop of `endTurn` visits it again. */
   #writeSlice(connection: ClientConnection, answer: Answer): void {
     let slice = "";
-    while (slice.length < SLICE_CHARACTERS) {
+    while (slice.length < SLICE_CHARACTERS.value) {
       const piece = answer.pieces.next();
       if (piece.done === true) break;
       slice += piece.value;
     }
     connection.output().raw(Buffer.from(slice));
     this.#answers.delete(connection);
-    if (slice.length < SLICE_CHARACTERS) this.#connections.step(connection, "WORD_ANSWERED");
+    if (slice.length < SLICE_CHARACTERS.value) this.#connections.step(connection, "WORD_ANSWERED");
     else this.#answers.set(connection, answer);
   }
 }

@@ -3,6 +3,7 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { checkAcl } from "../../tree/acl/acl.ts";
 import type { Database } from "../../tree/database.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
@@ -12,9 +13,9 @@ import type { ServingConfig } from "../serving-options.ts";
 /** Events for changes that a client missed have no single txn as their cause. */
 const NO_CAUSE = -1;
 /** Events for clients that are behind are stored together in pieces of memory of this size. */
-const SHARED_BYTES = 32_768;
+const SHARED_BYTES = threshold("shared events", 32_768, 100);
 /** A client with more output than this in the present turn counts as behind. */
-const MUCH_OUTPUT_BYTES = 4096;
+const MUCH_OUTPUT_BYTES = threshold("much output", 4096, 1);
 const TOO_MANY_EVENTS = "writes have caused more watch events at once than fit into zoetrope.clientMemory";
 
 type NotificationsConfig = Pick<ServingConfig, "skipAcl" | "clientMemoryBytes">;
@@ -88,7 +89,7 @@ export class Notifications {
   }
 
   #send(watcher: ClientConnection, event: Buffer): void {
-    const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES;
+    const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES.value;
     if (watcher.overflows || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
       // The connection is closed later, because a txn is being applied.
       this.overflowed.set(watcher, watcher.overflows ? "it does not read its watch events" : TOO_MANY_EVENTS);
@@ -108,7 +109,7 @@ export class Notifications {
 
   #share(event: Buffer): void {
     if (this.#shared.length - this.#sharedEnd < event.length) {
-      this.#shared = Buffer.allocUnsafeSlow(Math.max(SHARED_BYTES, event.length));
+      this.#shared = Buffer.allocUnsafeSlow(Math.max(SHARED_BYTES.value, event.length));
       this.#sharedEnd = 0;
     }
     this.#shared.set(event, this.#sharedEnd);

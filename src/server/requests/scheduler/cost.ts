@@ -6,10 +6,11 @@
 
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { STATS_NAME } from "../../tree/quota.ts";
 
 /** Maximum work for one connection per turn of the event loop. The rest continues in later turns, in order. */
-export const WORK_OF_TURN = 1000;
+export const WORK_OF_TURN = threshold("work of a turn", 1000, 6);
 /** Maximum work per turn for all paused connections together, which limits the delay for others. */
 export const WORK_OF_PAUSED = 8000;
 /**
@@ -33,11 +34,11 @@ export const WORK_OF_EVENT = 0.25;
 const LONG_RECORD_BYTES = 1024;
 
 /** Requests that take at least this long are costly. */
-export const COSTLY_WORK = 500;
+export const COSTLY_WORK = threshold("costly request", 500, 3);
 
 /** Whether the request by itself takes a large part of a turn. */
 export function isCostly(request: { readonly work: number } | null): boolean {
-  return request !== null && request.work >= COSTLY_WORK;
+  return request !== null && request.work >= COSTLY_WORK.value;
 }
 
 const MAY_BE_COSTLY = new Uint8Array(128);
@@ -177,7 +178,7 @@ function bytesWithoutData(bytes: Buffer, start: number, end: number): number {
   let data = 0;
   reader.reset(bytes, start, end);
   try {
-    while (reader.offset - start - data < COSTLY_WORK << 4) {
+    while (reader.offset - start - data < COSTLY_WORK.value << 4) {
       const type = reader.int();
       if (reader.bool()) break;
       reader.int();

@@ -33,7 +33,7 @@ export class RequestLimits {
   exceededBy(connection: ClientConnection): boolean {
     if (connection.owed > HIGH_WATER_BYTES) return true;
     // Reads that wait for a write are all executed at once when the write is applied.
-    if (connection.account.work > WORK_OF_TURN || connection.queue.work > WORK_OF_TURN) return true;
+    if (connection.account.work > WORK_OF_TURN.value || connection.queue.work > WORK_OF_TURN.value) return true;
     if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.account.weight > 1) return true;
     return this.#counters.outstanding > this.#settings.globalOutstandingLimit && connection.queue.length > 0;
   }
@@ -41,7 +41,8 @@ export class RequestLimits {
   /** Whether a paused connection may be read again. */
   allows(connection: ClientConnection): boolean {
     if (connection.owed > LOW_WATER_BYTES) return false;
-    if (connection.queue.work > WORK_OF_TURN / 2 || (this.full && connection.account.deferred === null)) return false;
+    if (connection.queue.work > WORK_OF_TURN.value / 2 || (this.full && connection.account.deferred === null))
+      return false;
     if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) return false;
     return this.#counters.outstanding <= this.#settings.globalOutstandingLimit || connection.queue.length === 0;
   }

@@ -148,7 +148,7 @@ export class Scheduler {
     const { database } = this.#options;
     const work = workOfRead(op, end - start, answerBytes(database.tree, op, bytes, start, end), database);
     // A long setWatches continues over several turns, each starting when the connection is resumed.
-    return work < COSTLY_WORK || (!isSetWatches(op) && this.#admitsCostly(work, false));
+    return work < COSTLY_WORK.value || (!isSetWatches(op) && this.#admitsCostly(work, false));
   }
 
   /** Whether the head of the queue may be answered now. If not, the executor is told to `advance` in a later turn. */
@@ -156,7 +156,7 @@ export class Scheduler {
     // No requests follow a costly read, because the connection was paused with it.
     if (!isCostly(head) || head.next !== null || !isPaused[connection.state]) return true;
     if (this.#isFull) return false;
-    this.#costlyWork += isSetWatches(head.op) ? COSTLY_WORK : head.work;
+    this.#costlyWork += isSetWatches(head.op) ? COSTLY_WORK.value : head.work;
     return !this.#reads.leavesRest(connection, head);
   }
 
@@ -164,7 +164,7 @@ export class Scheduler {
   admitsWrite(connection: ClientConnection, request: PendingRequest): boolean {
     const own = workOfWrite(request.op, request.bytes, request.start, request.end, connection.login.identityBytes);
     request.work = own + connection.account.workOfEvents + workOfIdentities(connection.login);
-    if (own >= COSTLY_WORK && mayBeCostly(request.op) && !this.#admitsCostly(own, true)) return false;
+    if (own >= COSTLY_WORK.value && mayBeCostly(request.op) && !this.#admitsCostly(own, true)) return false;
     // Nobody may keep the costly requests of others waiting with a stream of costly writes.
     return !(isCostly(request) && this.#costlyWaits);
   }
@@ -183,10 +183,10 @@ export class Scheduler {
   answered(connection: ClientConnection, op: number, recordBytes: number, replyBytes: number): void {
     const work = workOfRead(op, recordBytes, replyBytes, this.#options.database);
     connection.account.work += connection.account.weight * work;
-    const countedAtAdmission = work >= COSTLY_WORK && mayBeCostly(op);
+    const countedAtAdmission = work >= COSTLY_WORK.value && mayBeCostly(op);
     if (work < NOTABLE_WORK || countedAtAdmission) return;
     this.#costlyWork += work;
-    if (this.#isFull) connection.account.work += WORK_OF_TURN;
+    if (this.#isFull) connection.account.work += WORK_OF_TURN.value;
   }
 
   /** An auth or SASL request was received. */
@@ -301,7 +301,7 @@ export class Scheduler {
       heard(connection);
       this.#resume(connection);
       work += connection.account.work;
-      again ||= connection.account.work > WORK_OF_TURN || isCostly(connection.account.deferred);
+      again ||= connection.account.work > WORK_OF_TURN.value || isCostly(connection.account.deferred);
     }
     this.#paused = waiting.concat(this.#paused);
     return again;
@@ -309,7 +309,7 @@ export class Scheduler {
 
   /** Whether the connection has had its share of this turn, or its next request does not fit into it. */
   #awaitsTurn({ account: { turn, work, deferred }, queue }: ClientConnection): boolean {
-    if (turn === this.#turn && work > WORK_OF_TURN) return true;
+    if (turn === this.#turn && work > WORK_OF_TURN.value) return true;
     return this.#isFull && (isRunnable(queue.head) || isCostly(deferred));
   }
 
@@ -335,7 +335,7 @@ export class Scheduler {
     const late = isThrottlable(request.op) && this.#limits.isLate(request.receivedMs, this.#executor.nowMs);
     if (late && !this.#reads.hasRest(connection)) return this.#executor.throttle(connection, request.xid, request.op);
     if (this.#reads.leavesRest(connection, request)) {
-      this.#costlyWork += COSTLY_WORK;
+      this.#costlyWork += COSTLY_WORK.value;
       return this.defer(connection, request);
     }
     if (isCostly(request)) this.#costlyWork += request.work;

@@ -164,8 +164,8 @@ export class ChangeRecords {
    * old state.
    */
   put(record: ChangeRecord): void {
+    this.#startDigest();
     if (this.#digesting && countsInDigest(record.path)) {
-      this.#startDigest();
       // 0 for a new node.
       this.#digest.subtract(record.digestCrc);
       record.digestCrc = nodeDigest(record.contentCrc, record);
@@ -176,8 +176,8 @@ export class ChangeRecords {
 
   /** Registers the deletion of a node. */
   remove(before: ChangeRecord, zxid: number): void {
+    this.#startDigest();
     if (this.#digesting && countsInDigest(before.path)) {
-      this.#startDigest();
       this.#digest.subtract(before.digestCrc);
     }
     const record = this.next(before, zxid);

@@ -7,6 +7,7 @@
  * costs the lookup.
  */
 
+import { threshold } from "../../../common/threshold.ts";
 import { crc32 } from "./crc32.ts";
 import { CELL, DATA_LENGTH, NAME_LENGTH, NEXT_IN_BUCKET, NO_NODE, PATH_CRC, type Znode } from "./znode-records.ts";
 import type { ZnodeStore } from "./znode-store.ts";
@@ -14,7 +15,7 @@ import type { ZnodeStore } from "./znode-store.ts";
 /** Reads per group. Their data, 20 to 60 KB, stays in the core's own cache until they are answered. */
 export const GROUP = 96;
 /** Smaller trees fit into the caches. Records and cells take 250 bytes per node. */
-const LARGE_TREE_NODES = 4096;
+const LARGE_TREE_NODES = threshold("large tree", 4096, 1);
 /** Longer chains are rare; the read itself follows the rest. */
 const CHAIN_STEPS = 2;
 const LINE_BYTES = 64;
@@ -35,7 +36,7 @@ export class CacheWarmer {
 
   /** Whether the tree is large enough for prefetching to pay off. */
   get worthwhile(): boolean {
-    return this.#store.count >= LARGE_TREE_NODES;
+    return this.#store.count >= LARGE_TREE_NODES.value;
   }
 
   /** Announces a lookup of the path `bytes[start, end)`. At most GROUP calls between two calls of `warm`. */

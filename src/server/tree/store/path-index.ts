@@ -2,12 +2,14 @@
  * Hash index from the CRC-32 of a path to its nodes, which are chained through their records. Linear hashing: an
  * insertion splits at most two buckets, so growing never causes a pause.
  */
+
+import { threshold } from "../../../common/threshold.ts";
 import { NEXT_IN_BUCKET, NO_NODE, PATH_CRC, type Znode, type ZnodeRecords } from "./znode-records.ts";
 
 const FIRST_BUCKETS = 64;
 
 /** Longer chains do not occur by chance. */
-const MOST_IN_CHAIN = 32;
+const MOST_IN_CHAIN = threshold("hash chain", 32, 1);
 
 export class PathIndex {
   readonly #records: ZnodeRecords;
@@ -78,7 +80,7 @@ export class PathIndex {
   #isFull(chain: Znode): boolean {
     let length = 0;
     for (let node = chain; node !== NO_NODE; node = this.#records.word(node, NEXT_IN_BUCKET) as Znode) {
-      if (++length === MOST_IN_CHAIN) return true;
+      if (++length === MOST_IN_CHAIN.value) return true;
     }
     return false;
   }

@@ -3,7 +3,7 @@ import { LONG_PATH_BYTES } from "./recent-path.ts";
 import { NO_NODE, ROOT } from "./znode-records.ts";
 import { ZnodeStore } from "./znode-store.ts";
 
-const LONG = "x".repeat(LONG_PATH_BYTES);
+const LONG = "x".repeat(LONG_PATH_BYTES.value);
 
 function storeWith(...names: readonly string[]): {
   store: ZnodeStore;

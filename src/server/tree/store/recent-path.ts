@@ -1,7 +1,8 @@
+import { threshold } from "../../../common/threshold.ts";
 import { NO_NODE, type Znode } from "./znode-records.ts";
 
 /** Shorter paths have few levels. */
-export const LONG_PATH_BYTES = 1024;
+export const LONG_PATH_BYTES = threshold("long path", 1024, 4);
 
 /**
  * The long path that was found last. To find a path, the name of each of its levels is compared, and there may be half a

@@ -1,9 +1,10 @@
+import { threshold } from "../../../common/threshold.ts";
 import { RadixTree } from "./radix-tree.ts";
 
 /** V8 uses the length of a longer string as its hash (String::kMaxHashCalcLength). */
-const LONGEST_HASHED = 16_383;
+const LONGEST_HASHED = threshold("hashed text", 16_383, 3);
 /** A Map stops the process while it grows, for seconds if it has millions of keys. With more than 2^23 it can throw. */
-const MOST_KEYS = 2 ** 19;
+const MOST_KEYS = threshold("keys of a map", 2 ** 19, 3);
 
 /**
  * A Map for keys that clients choose, such as paths. In a plain Map, all very long keys of the same length collide, so
@@ -19,19 +20,19 @@ export class TextMap<V> {
   }
 
   get(key: string): V | undefined {
-    return key.length > LONGEST_HASHED ? this.#long.get(key) : this.#mapWith(key)?.get(key);
+    return key.length > LONGEST_HASHED.value ? this.#long.get(key) : this.#mapWith(key)?.get(key);
   }
 
   set(key: string, value: V): void {
-    if (key.length > LONGEST_HASHED) return void this.#long.set(key, value);
-    const found = this.#short.find((map) => map.has(key)) ?? this.#short.find((map) => map.size < MOST_KEYS);
+    if (key.length > LONGEST_HASHED.value) return void this.#long.set(key, value);
+    const found = this.#short.find((map) => map.has(key)) ?? this.#short.find((map) => map.size < MOST_KEYS.value);
     if (found === undefined) this.#short.push(new Map([[key, value]]));
     else found.set(key, value);
   }
 
   /** Returns false if there was no such key. */
   delete(key: string): boolean {
-    if (key.length > LONGEST_HASHED) return this.#long.delete(key);
+    if (key.length > LONGEST_HASHED.value) return this.#long.delete(key);
     const deleted = this.#mapWith(key)?.delete(key) ?? false;
     while (this.#short.length > 1 && this.#short.at(-1)!.size === 0) this.#short.pop();
     return deleted;

@@ -159,7 +159,7 @@ export class ZnodeStore extends ZnodeRecords {
     for (let here = node; here !== ROOT; here = this.parent(here)) {
       const length = this.nameLength(here);
       at -= length;
-      if (at >= prefix.length) {
+      if (at > prefix.length) {
         at--;
         continue;
       }
@@ -205,7 +205,7 @@ export class ZnodeStore extends ZnodeRecords {
   find(bytes: Uint8Array, start: number, end: number): Znode {
     const length = end - start;
     if (length === 0 || (length === 1 && bytes[start] === SLASH)) return ROOT;
-    if (length >= LONG_PATH_BYTES) return this.#findLong(bytes, start, end);
+    if (length >= LONG_PATH_BYTES.value) return this.#findLong(bytes, start, end);
     return this.#findAny(bytes, start, end);
   }
 

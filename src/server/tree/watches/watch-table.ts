@@ -8,6 +8,7 @@
 
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { RadixTree } from "../store/radix-tree.ts";
 import { WatchRecords } from "./watch-records.ts";
 
@@ -55,7 +56,7 @@ const bytesOfBits = (bits: number): number => ((bits & RECURSIVE) === 0 ? 0 : 35
 const MOST_BYTES_OF_WATCH = 512;
 
 /** Removing so many registrations takes one or two milliseconds. */
-const REMOVALS_OF_TURN = 2000;
+const REMOVALS_OF_TURN = threshold("removed watches", 2000, 1);
 
 /** A watch on this path may take as long to add or remove as so many on short paths. */
 export function weightOf(path: string): number {
@@ -74,7 +75,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** Watchers that were removed, but still have registrations, which no event reaches. */
   readonly #leaving = new Set<W>();
   /** Number of registrations that may still be removed before the next `sweep`. */
-  #removalsLeft = REMOVALS_OF_TURN;
+  #removalsLeft = REMOVALS_OF_TURN.value;
   #added = 0;
 
   constructor(sink: WatchSink<W>) {
@@ -133,7 +134,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
       if (!this.#removeSome(watcher)) break;
       this.#leaving.delete(watcher);
     }
-    this.#removalsLeft = REMOVALS_OF_TURN;
+    this.#removalsLeft = REMOVALS_OF_TURN.value;
     if (this.#leaving.size > 0) return true;
     if (this.#records.isMostlyUnused) this.#records = this.#records.compacted();
     return false;

@@ -1,5 +1,5 @@
 /** When all clients are gone and all faults are over, a server must come to hold nothing for them. */
-import type { Server } from "../../src/server/server.ts";
+import type { Server } from "../../../src/server/server.ts";
 
 /** What the server still holds, and the counters that cannot be right, as `name=value`. */
 export function leftoversOf({ view, database }: Server): string[] {

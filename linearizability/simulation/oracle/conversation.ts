@@ -1,0 +1,361 @@
+/** Judges all that a server sends on one client connection. It sees the bytes at the server's socket, whoever the client is. */
+import { createHash } from "node:crypto";
+import { type Caller, may } from "../../../spec/models/permissions.ts";
+import { Watches } from "../../../spec/models/watches.ts";
+import type { Change } from "../../../spec/models/znode-tree.ts";
+import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
+import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
+import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
+import { ReplyHeader, WatcherEvent } from "../../../src/common/protocol/records.ts";
+import { EventType, KeeperState } from "../../../src/common/protocol/watch-events.ts";
+import type { ServerConfig } from "../../../src/server/config/config.ts";
+import { expectedRead } from "./expected-reads.ts";
+import { type Call, describeCall, describeVersion, hex, type Session, type Version } from "./facts.ts";
+import { Frames } from "./frames.ts";
+import { Handshake, type Place } from "./handshake.ts";
+import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
+import { type Answer, difference, isKnown, isWrite, type Request, readAnswer, readRequest, shown } from "./messages.ts";
+
+interface DueEvent extends Change {
+  readonly zxid: number;
+  /** Whether it depends on a login, whose answer does not say between which txns it took effect. */
+  readonly isOptional: boolean;
+}
+
+export class Conversation {
+  readonly place: Place;
+  readonly watches = new Watches();
+  readonly handshake: Handshake;
+  /** Frames from the client, and to it. */
+  readonly #in = new Frames();
+  readonly #out = new Frames();
+  /** Unanswered requests. Pings and logins may overtake the others. */
+  readonly #waiting: Call[] = [];
+  #calls = 0;
+  #lastWrite: Call | null = null;
+  /** The identities after all logins that were received, that were answered, and that were answered before `#seen`. */
+  readonly #callers: Record<"received" | "answered" | "seen", Caller>;
+  /** The newest tree that the client was shown. */
+  #seen: Version | null = null;
+  #due: DueEvent[] = [];
+  /** Events without a zxid, which belong to the next answer. */
+  readonly #caughtUp: string[] = [];
+  /** Whether the client has sent something after which the server closes the connection. */
+  #hasLastRequest = false;
+  #heardMs: number;
+  #answeredMs = 0;
+  #wasSilent = false;
+
+  constructor(place: Place) {
+    const { config, clock } = place.facts;
+    const caller = {
+      ids: [{ scheme: "ip", id: "127.0.0.1" }],
+      skipAcl: config.skipAcl,
+      enforceQuota: config.enforceQuota,
+    };
+    this.place = place;
+    this.handshake = new Handshake(place);
+    this.#callers = { received: caller, answered: caller, seen: caller };
+    this.#heardMs = clock.nowMs;
+  }
+
+  received(chunk: Buffer): void {
+    const { handshake, place } = this;
+    const { clock, config } = place.facts;
+    this.#wasSilent ||= this.#isSilent;
+    this.#heardMs = clock.nowMs;
+    for (const frame of this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer))
+      if (handshake.request === undefined) handshake.received(frame);
+      else if (!this.#hasLastRequest) this.#requested(frame);
+    this.#hasLastRequest ||= this.#in.isBroken;
+    if (handshake.session !== null) handshake.session.activeMs = clock.nowMs;
+  }
+
+  sent(chunk: Buffer): void {
+    const { handshake, place } = this;
+    // The answer to a four-letter word has no frames.
+    if (!handshake.request) return;
+    for (const frame of this.#out.of(chunk, 2 ** 28))
+      if (handshake.response !== null) this.#message(frame, handshake.session!);
+      else {
+        const isKnown = handshake.session !== null;
+        handshake.sent(frame);
+        if (!isKnown) for (const call of this.#waiting) this.#register(call);
+      }
+    place.facts.verdict.require("RepliesInOrder", !this.#out.isBroken, () => `${this} gets bytes that are no frame`);
+  }
+
+  /** Whether the client has given the server a reason to close the connection. */
+  get mayBeClosed(): boolean {
+    return this.#hasLastRequest || this.#wasSilent || this.#isSilent || this.handshake.mayBeClosed;
+  }
+
+  /** What the client has waited for longest, and since when nothing was answered. */
+  get awaited(): { readonly what: () => string; readonly sinceMs: number } | null {
+    const [call] = this.#waiting;
+    const { request, response, arrivedMs } = this.handshake;
+    if (request && response === null) return { what: () => `the ConnectRequest of ${this}`, sinceMs: arrivedMs };
+    return call === undefined
+      ? null
+      : { what: () => describeCall(call), sinceMs: Math.max(call.arrivedMs, this.#answeredMs) };
+  }
+
+  toString(): string {
+    return `connection ${this.place.connection} to s${this.place.server}`;
+  }
+
+  /** Uses up the watches that fire until this version. */
+  advance(to: Version): void {
+    const { answered, seen } = this.#callers;
+    for (let at = this.#seen ?? to; at.zxid < to.zxid; ) {
+      at = at.next!;
+      for (const change of at.changes)
+        if (this.watches.fire(change) && may(answered, "read", change.acl!))
+          this.#due.push({ ...change, zxid: at.zxid, isOptional: !may(seen, "read", change.acl!) });
+    }
+    this.#seen = to;
+    this.#callers.seen = answered;
+  }
+
+  get #isSilent(): boolean {
+    return this.place.facts.clock.nowMs - this.#heardMs > (this.handshake.timeoutMs * 2) / 3;
+  }
+
+  #requested(frame: JuteReader): void {
+    const { facts, ledger, server, connection } = this.place;
+    const [bytes, xid, type] = [frame.remaining, frame.int(), frame.int()];
+    const request = readRequest(type, frame);
+    const caller =
+      request?.type === OpCode.auth ? loggedIn(this.#callers.received, request, facts.config) : this.#callers.received;
+    const call: Call = {
+      type,
+      xid,
+      request,
+      bytes,
+      server,
+      connection,
+      index: this.#calls++,
+      caller: caller ?? this.#callers.received,
+      arrivedMs: facts.clock.nowMs,
+      after: ledger.committed,
+      voters: ledger.voters,
+      previousWrite: this.#lastWrite,
+      zxid: null,
+      isRefused: caller === null,
+    };
+    this.#callers.received = call.caller;
+    this.#hasLastRequest = caller === null || type === OpCode.closeSession || !isKnown(type);
+    if (isWrite(type)) this.#lastWrite = call;
+    this.#waiting.push(call);
+    this.#register(call);
+    if (type !== OpCode.ping) facts.tell?.(`→ ${describeCall(call)}`);
+  }
+
+  #register(call: Call): void {
+    const { session } = this.handshake;
+    if (session === null || !isWrite(call.type)) return;
+    session.isGivenUp ||= call.type === OpCode.closeSession;
+    session.writes.set(call.xid, [...(session.writes.get(call.xid) ?? []), call]);
+  }
+
+  #message(frame: JuteReader, session: Session): void {
+    const { verdict, clock, tell } = this.place.facts;
+    const { xid, zxid, err } = ReplyHeader.read(frame);
+    session.activeMs = clock.nowMs;
+    if (xid === Xid.notification) return this.#event(WatcherEvent.read(frame), zxid);
+    const at = this.#waiting.findIndex((call) => (xid === Xid.ping || xid === Xid.auth ? call.xid === xid : true));
+    const call = this.#waiting[at];
+    if (
+      !verdict.require(
+        "RepliesInOrder",
+        call?.xid === xid,
+        () => `${this} gets an answer to #${xid}, and waits for ${call ? describeCall(call) : "none"}`,
+      ) ||
+      !call
+    )
+      return;
+    this.#waiting.splice(at, 1);
+    if (at === 0) this.#answeredMs = clock.nowMs;
+    const answer = readAnswer(call.type, err, frame);
+    if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${shown(answer)}`);
+    const wrong = difference(answer, this.#expected(call, zxid, err, session));
+    verdict.count(`${opName(call.type)} ${errorName(err)}`);
+    verdict.require(
+      "AnswerFollowsModel",
+      wrong === null,
+      () => `in the answer to ${describeCall(call)} at ${hex(zxid)}, ${wrong}`,
+    );
+    if (this.#hasLastRequest || err === ErrorCode.SESSIONEXPIRED) return;
+    const isAlive = clock.nowMs <= session.expiredMs + OUTPUT_DELAY_MS;
+    verdict.require(
+      "ConnectedMeansAlive",
+      isAlive,
+      () => `${describeCall(call)} is answered after ${session} has expired`,
+    );
+    this.handshake.answered(call.arrivedMs);
+  }
+
+  #expected(call: Call, zxid: number, err: number, session: Session): Answer {
+    const { verdict, config } = this.place.facts;
+    const { type, request } = call;
+    if (!isKnown(type)) return ErrorCode.UNIMPLEMENTED;
+    if (type === OpCode.auth) {
+      this.#callers.answered = call.caller;
+      return call.isRefused ? ErrorCode.AUTHFAILED : {};
+    }
+    const version = this.#show(zxid, () => `the answer to ${describeCall(call)}`);
+    if (version === null) return err;
+    const lost = this.#due.splice(0).find(({ isOptional }) => !isOptional);
+    verdict.require(
+      "EventsFollowModel",
+      lost === undefined,
+      () => `${describeCall(call)} is answered without the event ${lost!.kind} ${lost!.path} of ${hex(lost!.zxid)}`,
+    );
+    if (type === OpCode.ping) return {};
+    const refusal = this.#refusal(call, err);
+    if (refusal !== 0) {
+      call.isRefused = true;
+      verdict.require(
+        "WritesInOrder",
+        !session.committedWrites.includes(call),
+        () => `${describeCall(call)} is refused, and has taken effect`,
+      );
+      return refusal;
+    }
+    this.#checkOrder(call, zxid, session);
+    if (type === OpCode.sync) this.place.synced(call, zxid);
+    if (!isWrite(type))
+      return request === null ? ErrorCode.MARSHALLINGERROR : this.#read(call, request, version, session);
+    const mayBeLocal = (config.localSessionsEnabled || session.isReadOnly) && !version.tree.sessions.has(session.id);
+    if (type === OpCode.closeSession && mayBeLocal) return {};
+    const isOwn = version.calls.includes(call) && !errorsOf(version.txn!.body).includes(ErrorCode.SESSIONMOVED);
+    verdict.require(
+      "AcknowledgedIsCommitted",
+      isOwn,
+      () => `${describeCall(call)} gets ${errorName(err)} at ${describeVersion(version)}`,
+    );
+    return version.answer;
+  }
+
+  /** The error with which a server may, or must, answer in place of its leader; 0 if there is none. */
+  #refusal({ type, arrivedMs }: Call, err: number): number {
+    const { config, clock } = this.place.facts;
+    const { response, session } = this.handshake;
+    const waitMs = config.throttledOpWaitTimeMs;
+    if (
+      err === ErrorCode.THROTTLEDOP &&
+      waitMs > 0 &&
+      clock.nowMs - arrivedMs >= waitMs * 0.9 &&
+      type !== OpCode.closeSession
+    )
+      return err;
+    // A write right behind a ConnectRequest, if the client may have opened another connection since.
+    if (
+      err === ErrorCode.CONNECTIONLOSS &&
+      isWrite(type) &&
+      arrivedMs <= this.handshake.answeredMs &&
+      session!.timeoutsMs.length > 2
+    ) {
+      this.#hasLastRequest = true;
+      return err;
+    }
+    const needsLeader = type === OpCode.sync || (isWrite(type) && type !== OpCode.closeSession);
+    return response!.readOnly && needsLeader ? ErrorCode.NOTREADONLY : 0;
+  }
+
+  #checkOrder(call: Call, zxid: number, { committedWrites, firstAnswers }: Session): void {
+    const { verdict } = this.place.facts;
+    const { connection, index } = call;
+    const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
+    const last = committedWrites.findLast((write) => write.zxid! <= zxid);
+    const overtakes = last?.connection === connection && last.index > index;
+    verdict.require("NoWriteOvertakes", !overtakes, () => `${answered()}, which shows ${describeCall(last!)}`);
+    if (firstAnswers.has(connection) || this.handshake.response!.readOnly) return;
+    firstAnswers.set(connection, zxid);
+    const older = committedWrites.findLast((write) => write.connection < connection);
+    verdict.require(
+      "NoWriteReturns",
+      (older?.zxid ?? 0) <= zxid,
+      () => `${answered()}, before ${describeCall(older!)}`,
+    );
+  }
+
+  #read(call: Call, request: Request, { tree }: Version, session: Session): Answer {
+    const caller = this.#callers.answered;
+    const events: string[] = [];
+    const missed = ({ kind, path, acl }: Change) =>
+      (!acl || may(caller, "read", acl)) && events.push(`${kind} ${path}`);
+    const answer = expectedRead(request, { tree, caller, session: session.id, watches: this.watches, missed });
+    const wrong = difference({ events: this.#caughtUp.splice(0) }, { events });
+    this.place.facts.verdict.require(
+      "EventsFollowModel",
+      wrong === null,
+      () => `for ${describeCall(call)}, the list of ${wrong}`,
+    );
+    return answer;
+  }
+
+  #event({ type, state, path }: { type: number; state: number; path: string }, zxid: number): void {
+    const { verdict, tell } = this.place.facts;
+    const kind = Object.entries(EventType).find(([, code]) => code === type)?.[0];
+    const event = () => `the event ${kind} ${path} of ${hex(zxid)} on ${this}`;
+    tell?.(`← ${event()}`);
+    if (zxid === -1) return void this.#caughtUp.push(`${kind} ${path}`);
+    const version = this.#show(zxid, event);
+    const at = this.#due.findIndex((due) => due.zxid === zxid && due.kind === kind && due.path === path);
+    if (
+      !verdict.require(
+        "EventsFollowModel",
+        at >= 0 && state === KeeperState.syncConnected,
+        () => `no watch may cause ${event()}`,
+      )
+    )
+      return;
+    // The end of a session deletes its nodes in any order.
+    const isUnordered = (due: DueEvent) => due.zxid === zxid && version?.txn?.type === OpCode.closeSession;
+    const lost = this.#due.slice(0, at).find((due) => !due.isOptional && !isUnordered(due));
+    verdict.require(
+      "EventsFollowModel",
+      lost === undefined,
+      () => `${event()} does not follow ${lost!.kind} ${lost!.path} of ${hex(lost!.zxid)}`,
+    );
+    this.#due.splice(at, 1);
+  }
+
+  #show(zxid: number, what: () => string): Version | null {
+    const { facts, ledger } = this.place;
+    const version = ledger.at(zxid);
+    const seenZxid = this.#seen?.zxid ?? this.handshake.request!.lastZxidSeen;
+    const isSound =
+      facts.verdict.require(
+        "OnlyCommittedIsSeen",
+        version?.isCommitted === true,
+        () => `${what()} shows ${hex(zxid)}`,
+      ) &&
+      facts.verdict.require(
+        "ZxidNeverFalls",
+        zxid >= seenZxid,
+        () => `${what()} shows ${hex(zxid)} after ${hex(seenZxid)}`,
+      );
+    if (isSound) this.advance(version!);
+    return isSound ? version! : null;
+  }
+}
+
+/** `user:password` → the id in an ACL. */
+export const digestOf = (login: string): string =>
+  `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
+
+/** null if the login must fail. */
+function loggedIn(
+  caller: Caller,
+  { scheme, auth }: Extract<Request, { auth: unknown }>,
+  config: ServerConfig,
+): Caller | null {
+  if (scheme !== "digest") return scheme === "ip" ? caller : null;
+  const id = digestOf(String(auth));
+  if (caller.ids.some((known) => known.id === id)) return caller;
+  if (caller.ids.length > config.maxIdentities) return null;
+  const powers = config.superDigest?.split(",").includes(id) ? [{ scheme: "super", id: "" }] : [];
+  return { ...caller, ids: [...caller.ids, ...powers, { scheme, id }] };
+}

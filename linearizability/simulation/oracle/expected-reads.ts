@@ -1,0 +1,100 @@
+/** The answers of the reference tree to the requests that make no txn. */
+import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
+import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
+import type { Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
+import { bytesOf } from "../../../src/testing/support/model-txns.ts";
+import { ANYTHING, type Answer, type Request } from "./messages.ts";
+
+export interface Reader {
+  readonly tree: ZnodeTree;
+  readonly caller: Caller;
+  readonly session: SessionId;
+  /** The request changes them. */
+  readonly watches: Watches;
+  /** An event that must precede the answer. */
+  missed(change: Change): void;
+}
+
+const LASTING = ["persistent", "persistentRecursive"] as const;
+/** By WatcherType. */
+const SELECTED: Readonly<Record<number, readonly WatchKind[]>> = {
+  1: ["children"],
+  2: ["data"],
+  3: ["children", "data", ...LASTING],
+  4: ["persistent"],
+  5: ["persistentRecursive"],
+};
+
+export function expectedRead(request: Request, reader: Reader): Answer {
+  const { tree, caller, session, watches } = reader;
+  switch (request.type) {
+    case OpCode.sync:
+      return { path: request.path };
+    case OpCode.whoAmI:
+      return { clientInfo: caller.ids.map(({ scheme, id }) => ({ authScheme: scheme, user: id.split(":")[0] })) };
+    case OpCode.getEphemerals:
+      return { ephemerals: tree.ephemeralsOf(session).filter((path) => path.startsWith(request.prefixPath ?? "")) };
+    case OpCode.multiRead: {
+      if (!request.ops.every((op) => "watch" in op)) return ErrorCode.MARSHALLINGERROR;
+      const results = request.ops.map(({ type, path }) => {
+        const answer = ofNode(type, path, false, reader);
+        return typeof answer === "number" ? { type: OpCode.error, err: answer } : { type, ...answer };
+      });
+      return { results };
+    }
+    case OpCode.addWatch: {
+      const kind = LASTING[request.mode];
+      if (kind === undefined) return ErrorCode.MARSHALLINGERROR;
+      watches.paths[kind].add(request.path);
+      return { err: 0 };
+    }
+    case OpCode.checkWatches:
+    case OpCode.removeWatches: {
+      const verb = request.type === OpCode.checkWatches ? "has" : "delete";
+      const found = SELECTED[request.kind]?.filter((kind) => watches.paths[kind][verb](request.path));
+      return found === undefined ? ErrorCode.MARSHALLINGERROR : found.length === 0 ? ErrorCode.NOWATCHER : {};
+    }
+    case OpCode.setWatches:
+    case OpCode.setWatches2:
+      return setWatches(request, reader);
+    default:
+      return "path" in request ? ofNode(request.type, request.path, "watch" in request && request.watch, reader) : {};
+  }
+}
+
+function setWatches(request: Extract<Request, { relativeZxid: number }>, { tree, watches, missed }: Reader): Answer {
+  const lists = { data: request.dataWatches, exists: request.existWatches, children: request.childWatches };
+  for (const list of ["data", "exists", "children"] as const)
+    for (const path of lists[list]) {
+      const kind = watches.restore(tree, list, path, request.relativeZxid);
+      if (kind !== null) missed({ kind, path, ...(tree.nodes.has(path) && { acl: tree.nodes.get(path)!.acl }) });
+    }
+  if (request.type === OpCode.setWatches2)
+    for (const kind of LASTING) for (const path of request[`${kind}Watches`]) watches.paths[kind].add(path);
+  return {};
+}
+
+function ofNode(type: number, path: string, watch: boolean, { tree, caller, watches }: Reader): Answer {
+  const node = tree.nodes.get(path);
+  if (node === undefined) {
+    if (type === OpCode.exists && path.includes("\0")) return ErrorCode.BADARGUMENTS;
+    if (type === OpCode.exists && watch) watches.paths.data.add(path);
+    return ErrorCode.NONODE;
+  }
+  // Each server writes the configuration by itself.
+  const [data, stat] = path === CONFIG_PATH ? [ANYTHING, ANYTHING] : [bytesOf(node.data), tree.stat(path)];
+  if (type === OpCode.getACL) {
+    const acl = shownAcl(caller, node.acl);
+    return acl === null ? ErrorCode.NOAUTH : { acl, stat };
+  }
+  if (!may(caller, "read", node.acl)) return ErrorCode.NOAUTH;
+  if (type === OpCode.getAllChildrenNumber) return { totalNumber: tree.subtree(path).length - 1 };
+  const isList = type === OpCode.getChildren || type === OpCode.getChildren2;
+  if (watch) watches.paths[isList ? "children" : "data"].add(path);
+  if (isList) return { children: tree.children(path), ...(type === OpCode.getChildren2 && { stat }) };
+  return type === OpCode.exists ? { stat } : { data, stat };
+}

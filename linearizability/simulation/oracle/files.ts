@@ -1,0 +1,194 @@
+/** Judges the files of one server by what docs/guide/operate.md promises of them. */
+
+import { before } from "../../../model-tests/refinement/intercept.ts";
+import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
+import { decodeTxn } from "../../../src/common/protocol/txn.ts";
+import { storageConfig } from "../../../src/server/config/storage-config.ts";
+import { COMMIT_MARK_FILE, markIn } from "../../../src/server/persistence/commit-mark.ts";
+import type { Server } from "../../../src/server/server.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
+import type { Random } from "../../../src/testing/random.ts";
+import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
+import { entryAt, logOfFiles } from "../../checker/witness/server-log.ts";
+import { type Facts, hex } from "./facts.ts";
+import type { Ledger } from "./ledger.ts";
+import { difference } from "./messages.ts";
+import { treeDifference } from "./replicas.ts";
+
+/** lastCommitted is so old at most, with the time for its write. */
+const MARK_AGE_MS = 300;
+
+export class Files {
+  /** The last tree that a leader has sent. The logs before it have a gap. */
+  #receivedZxid = 0;
+  readonly #facts: Facts;
+  readonly #ledger: Ledger;
+  readonly #id: number;
+  readonly #disk: FakeDisk;
+  #appliedMs = 0;
+  #hasJob = true;
+
+  constructor(facts: Facts, ledger: Ledger, id: number, disk: FakeDisk) {
+    this.#facts = facts;
+    this.#ledger = ledger;
+    this.#id = id;
+    this.#disk = disk;
+  }
+
+  get isAtRest(): boolean {
+    return !this.#hasJob && this.#disk.pending === 0;
+  }
+
+  /** To be called for each new process. */
+  watch({ storage, replica, trace }: Server): void {
+    const { verdict, config, clock } = this.#facts;
+    /** The txns that were logged since the last job or fault. */
+    let logged: number[] = [];
+    trace.watchers.add((chart, state) => {
+      if (chart !== "storage") return;
+      this.#hasJob = state.split(",").some((leaf) => !/idle$|resting$/.test(leaf));
+      logged = [];
+    });
+    before(storage, "append", (zxid) => logged.push(zxid));
+    before(replica, "received", (zxid) => {
+      this.#receivedZxid = Math.max(this.#receivedZxid, zxid);
+    });
+    before(replica, "deliverTxn", ({ zxid }) => {
+      this.#appliedMs = clock.nowMs;
+      if (this.#hasJob || config.snapCount === null || !storage.logsTxns || this.#facts.quietSinceMs > clock.nowMs)
+        logged = [];
+      else
+        verdict.require(
+          "SnapshotsAreTaken",
+          logged.indexOf(zxid) <= config.snapCount,
+          () => `s${this.#id} has logged ${logged.length} txns without one`,
+        );
+    });
+  }
+
+  /** `doomed`: the files that a purge is about to remove. */
+  purges(doomed: readonly string[]): void {
+    const { verdict, config } = this.#facts;
+    const stays = ({ name }: { name: string }) => !doomed.some((file) => file.endsWith(`/${name}`));
+    const kept = this.#listed("snap").filter(stays);
+    const needed = this.#listed("log").filter(
+      (_, at, logs) => (logs[at + 1]?.zxid ?? Number.POSITIVE_INFINITY) > (kept[0]?.zxid ?? 0) + 1,
+    );
+    const isEnough = kept.length >= config.snapRetainCount && needed.every(stays);
+    verdict.require(
+      "PurgeKeepsEnough",
+      isEnough || this.#isDamaged,
+      () => `s${this.#id} removes ${doomed.join(", ")}, and keeps ${kept.map(({ name }) => name).join(", ")}`,
+    );
+  }
+
+  /** A purge has ended, and no snapshot was taken meanwhile. */
+  purged(): void {
+    const { verdict, config } = this.#facts;
+    const snapshots = this.#listed("snap");
+    const oldest = snapshots.at(-config.snapRetainCount)?.zxid ?? 0;
+    const old = [
+      ...snapshots.filter(({ zxid }) => zxid < oldest),
+      ...this.#listed("log")
+        .filter(({ zxid }) => zxid <= oldest)
+        .slice(0, -1),
+    ];
+    verdict.require(
+      "PurgeKeepsEnough",
+      old.length === 0 || this.#isDamaged,
+      () => `s${this.#id} keeps ${old.map(({ name }) => name).join(", ")}`,
+    );
+  }
+
+  #checkMark(): void {
+    const bytes = this.#disk.files("snap").get(COMMIT_MARK_FILE);
+    const { verdict, clock, quietSinceMs } = this.#facts;
+    const [mark, { zxid }] = [bytes === undefined ? 0 : markIn(bytes), this.#ledger.committed];
+    const isDue = quietSinceMs < this.#appliedMs && this.#appliedMs + MARK_AGE_MS < clock.nowMs;
+    const isTrue = mark <= 0 || this.#ledger.at(mark)?.isCommitted === true;
+    verdict.require(
+      "MarksAreTrue",
+      isTrue && (!isDue || mark === zxid),
+      () => `lastCommitted of s${this.#id} is ${hex(mark)}, and ${hex(zxid)} is committed`,
+    );
+  }
+
+  /** For a server that serves, and whose disk has nothing to do. */
+  check(server: Server, random: Random): void {
+    const { verdict, config } = this.#facts;
+    const epoch = Math.max(server.member.peer.context.newEpoch, epochOf(this.#ledger.committed.zxid as Zxid));
+    for (const name of config.standalone ? [] : ["acceptedEpoch", "currentEpoch"]) {
+      const text = String(this.#disk.durable("snap", name)?.whole()).split("\n")[0];
+      verdict.require(
+        "MarksAreTrue",
+        text === `${epoch}` || this.#isDamaged,
+        () => `${name} of s${this.#id} is ${text} in epoch ${epoch}`,
+      );
+    }
+    this.#checkMark();
+    this.#checkLogs();
+    const snapshots = this.#listed("snap");
+    if (snapshots.length > 0) this.#checkSnapshot(server, random.pick(snapshots));
+  }
+
+  #checkLogs(): void {
+    const files = [...this.#disk.files("log")].map(([name, bytes]) => ({
+      name,
+      size: bytes.length,
+      read: () => bytes,
+    }));
+    const log = logOfFiles(this.#id, "", files);
+    let wrong = log.damage[0] ?? (log.backwards[0] ? `${hex(log.backwards[0].zxid)} is out of order` : null);
+    for (const [at, zxid] of log.zxids.entries()) {
+      const differs = difference(decodeTxn(entryAt(log, at)), this.#ledger.at(zxid)?.txn);
+      wrong ??= differs && `in ${hex(zxid)}, ${differs}`;
+    }
+    this.#facts.verdict.require("LogsAreWhole", wrong === null || this.#isDamaged, () => `on s${this.#id}, ${wrong}`);
+  }
+
+  /** Starts from a copy of the disk that has lost its later snapshots. */
+  #checkSnapshot({ config, database: live }: Server, { name, zxid }: { name: string; zxid: number }): void {
+    const disk = this.#disk.clone(LOSES_UNSYNCED);
+    for (const later of this.#listed("snap")) if (later.zxid > zxid) disk.remove("snap", later.name);
+    const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
+    const harness = new StorageHarness(
+      disk,
+      { ...storageConfig(config), appliesOnlyCommitted: false },
+      undefined,
+      database,
+    );
+    harness.storage.recover();
+    harness.settle();
+    const complaint = harness.reports.find(({ level }) => level !== "info" && level !== "debug")?.message;
+    const last = database.lastProcessedZxid;
+    // Across a gap, a start may fail or end early. It must never make up a tree.
+    const hasGap = zxid < this.#receivedZxid;
+    if (hasGap && (harness.lastZxid === undefined || last < this.#receivedZxid)) return;
+    const wrong =
+      complaint ??
+      (last < live.lastProcessedZxid
+        ? `the history ends at ${hex(last)}`
+        : treeDifference(database, this.#ledger.at(last)!.tree));
+    this.#facts.verdict.require(
+      "SnapshotsRestore",
+      wrong === null || this.#isDamaged,
+      () => `from ${name} of s${this.#id}, ${wrong}`,
+    );
+  }
+
+  get #isDamaged(): boolean {
+    return this.#facts.excuses.covers(this.#id, "unreadable files");
+  }
+
+  /** Oldest first. */
+  #listed(area: "log" | "snap"): { name: string; zxid: number }[] {
+    return [...this.#disk.files(area).keys()]
+      .map((name) => ({
+        name,
+        zxid: Number.parseInt(/^(?:log|snapshot)\.([0-9a-f]+)(\.gz|\.snappy)?$/.exec(name)?.[1] ?? "", 16),
+      }))
+      .filter(({ zxid }) => zxid >= 0)
+      .sort((a, b) => a.zxid - b.zxid);
+  }
+}

@@ -1,0 +1,134 @@
+/** Every request of the client protocol and its answer, as values. */
+import { inspect } from "node:util";
+import { errorName } from "../../../src/common/protocol/error-codes.ts";
+import { buffer, type Field, int, ustring } from "../../../src/common/protocol/jute/fields.ts";
+import { JuteError, type JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
+import type { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { record } from "../../../src/common/protocol/jute/record.ts";
+import {
+  type MultiOp,
+  readMultiRequest,
+  readMultiResponse,
+  writeMultiRequest,
+} from "../../../src/common/protocol/multi.ts";
+import { OpCode, opName } from "../../../src/common/protocol/opcodes.ts";
+import * as R from "../../../src/common/protocol/records.ts";
+
+const NOTHING = record({});
+/** Their own field `type` would hide that of the request. */
+const WATCHES = record({ path: ustring, kind: int });
+const AUTH = record({ kind: int, scheme: ustring, auth: buffer });
+const MULTI = [
+  {
+    read: (reader: JuteReader) => ({ ops: readMultiRequest(reader) }),
+    write: (writer: JuteWriter, { ops }: { ops: MultiOp[] }) => writeMultiRequest(writer, ops),
+  },
+  { read: (reader: JuteReader) => ({ results: readMultiResponse(reader) }) },
+] as const;
+
+/** The records of each request and of its answer. */
+const WRITES = {
+  [OpCode.create]: [R.CreateRequest, R.CreateResponse],
+  [OpCode.create2]: [R.CreateRequest, R.Create2Response],
+  [OpCode.createContainer]: [R.CreateRequest, R.Create2Response],
+  [OpCode.createTTL]: [R.CreateTTLRequest, R.Create2Response],
+  [OpCode.delete]: [R.DeleteRequest, NOTHING],
+  [OpCode.setData]: [R.SetDataRequest, R.SetDataResponse],
+  [OpCode.setACL]: [R.SetACLRequest, R.SetACLResponse],
+  [OpCode.multi]: MULTI,
+  [OpCode.reconfig]: [R.ReconfigRequest, R.GetDataResponse],
+  [OpCode.closeSession]: [NOTHING, NOTHING],
+} as const;
+const RECORDS = {
+  ...WRITES,
+  [OpCode.exists]: [R.ExistsRequest, R.ExistsResponse],
+  [OpCode.getData]: [R.GetDataRequest, R.GetDataResponse],
+  [OpCode.getACL]: [R.GetACLRequest, R.GetACLResponse],
+  [OpCode.getChildren]: [R.GetChildrenRequest, R.GetChildrenResponse],
+  [OpCode.getChildren2]: [R.GetChildrenRequest, R.GetChildren2Response],
+  [OpCode.getAllChildrenNumber]: [R.GetAllChildrenNumberRequest, R.GetAllChildrenNumberResponse],
+  [OpCode.getEphemerals]: [R.GetEphemeralsRequest, R.GetEphemeralsResponse],
+  [OpCode.multiRead]: MULTI,
+  [OpCode.sync]: [R.SyncRequest, R.SyncResponse],
+  [OpCode.ping]: [NOTHING, NOTHING],
+  [OpCode.auth]: [AUTH, NOTHING],
+  [OpCode.whoAmI]: [NOTHING, R.WhoAmIResponse],
+  [OpCode.addWatch]: [R.AddWatchRequest, R.ErrorResponse],
+  [OpCode.checkWatches]: [WATCHES, NOTHING],
+  [OpCode.removeWatches]: [WATCHES, NOTHING],
+  [OpCode.setWatches]: [R.SetWatches, NOTHING],
+  [OpCode.setWatches2]: [R.SetWatches2, NOTHING],
+} as const;
+type Type = keyof typeof RECORDS;
+
+export type Request = { [T in Type]: { readonly type: T } & ReturnType<(typeof RECORDS)[T][0]["read"]> }[Type];
+/** An error code, or the record of a success. */
+export type Answer = number | object;
+
+/** Stands for a part of an answer that differs from server to server. */
+export const ANYTHING = Symbol("anything");
+export const REQUEST_NAMES = Object.keys(RECORDS).map((type) => opName(Number(type)));
+export const isKnown = (type: number): type is Type => type in RECORDS;
+export const isWrite = (type: number): boolean => type in WRITES;
+
+export function writeRequest(writer: JuteWriter, request: Request): void {
+  if (isKnown(request.type)) (RECORDS[request.type][0] as Field<object>).write(writer, request);
+}
+
+/** null if the bytes are no such request. */
+export function readRequest(type: number, reader: JuteReader): Request | null {
+  return isKnown(type) ? unlessMalformed(() => ({ type, ...RECORDS[type][0].read(reader) }) as Request) : null;
+}
+
+/** null if the rest of the frame is no such answer. */
+export function readAnswer(type: number, err: number, reader: JuteReader): Answer | null {
+  const answer = err === 0 && isKnown(type) ? unlessMalformed(() => RECORDS[type][1].read(reader)) : err;
+  return reader.remaining === 0 ? answer : null;
+}
+
+export function unlessMalformed<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof JuteError) return null;
+    throw error;
+  }
+}
+
+/** The first difference, such as `stat.version is 2 instead of 3`; null if there is none. Lists of names have no order. */
+export function difference(actual: unknown, expected: unknown, field = ""): string | null {
+  if (actual === expected || expected === ANYTHING) return null;
+  const differs = () => `${field.slice(1) || "it"} is ${shown(actual, field)} instead of ${shown(expected, field)}`;
+  if (typeof actual !== "object" || typeof expected !== "object" || !actual || !expected) return differs();
+  if (Buffer.isBuffer(expected)) return expected.equals(actual as Buffer) ? null : differs();
+  if (Array.isArray(expected) && Array.isArray(actual)) {
+    if (actual.length !== expected.length) return differs();
+    if (typeof expected[0] === "string")
+      return actual.toSorted().join() === expected.toSorted().join() ? null : differs();
+  }
+  if ("type" in expected && Reflect.get(actual, "type") !== expected.type) return differs();
+  for (const key in expected) {
+    const [found, wanted] = [Reflect.get(actual, key), Reflect.get(expected, key)];
+    const inner = found === wanted ? null : difference(found, wanted, `${field}.${key}`);
+    if (inner !== null) return inner;
+  }
+  return null;
+}
+
+/** A request, an answer or a txn in one short line. */
+export function shown(value: unknown, field = ""): string {
+  if (typeof value === "number" && /^$|err$/.test(field)) return errorName(value);
+  if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field)))
+    return `0x${value.toString(16)}`;
+  if (typeof value !== "object" || value === null || Buffer.isBuffer(value))
+    return inspect(Buffer.isBuffer(value) ? String(value) : value, { maxStringLength: 60 });
+  if (Array.isArray(value))
+    return `[${value
+      .slice(0, 8)
+      .map((it) => shown(it, field))
+      .join(", ")}${value.length > 8 ? `, … ${value.length} in all` : ""}]`;
+  if ("scheme" in value && "id" in value) return Object.values(value).join(":");
+  const { type, ...rest } = value as { type?: number };
+  const fields = Object.entries(rest).map(([key, inner]) => `${key} ${shown(inner, key)}`);
+  return `${type === undefined ? "" : opName(type)}(${fields.join(", ")})`;
+}

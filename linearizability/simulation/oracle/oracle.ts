@@ -1,0 +1,321 @@
+/**
+ * Judges a simulated run while it happens, so that the first failure is the cause. It sees the servers' sockets for
+ * clients, their txns, trees, reports and files. rules.ts lists what it requires, and excuses.ts what it lets pass.
+ */
+import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
+import { before } from "../../../model-tests/refinement/intercept.ts";
+import { Refinement } from "../../../model-tests/refinement/refinement.ts";
+import { LONGEST_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
+import { counterOf, epochOf, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import type { Report } from "../../../src/common/io/environment.ts";
+import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
+import type { ServerConfig } from "../../../src/server/config/config.ts";
+import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
+import type { Server } from "../../../src/server/server.ts";
+import type { VirtualClock } from "../../../src/testing/host/clock.ts";
+import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import type { Tap } from "../simulated-routes.ts";
+import { Conversation } from "./conversation.ts";
+import { Deadlines } from "./deadlines.ts";
+import { Excuses } from "./excuses.ts";
+import { type Call, describeCall, describeVersion, type Facts, hex, Session } from "./facts.ts";
+import { Files } from "./files.ts";
+import { Ledger } from "./ledger.ts";
+import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
+import { Verdict } from "./rules.ts";
+
+/** So long after a fault, a server may still act on what it has noticed. */
+const AFTERMATH_MS = 1200;
+
+export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
+  readonly voters: readonly number[];
+  /** The longest time for a request without faults. */
+  readonly answerMs: number;
+}
+
+/** What is known of a running process. */
+interface Watched {
+  readonly server: Server;
+  readonly conversations: Set<Conversation>;
+  mode: string | null;
+  /** In which it serves or has last served. */
+  epoch: number;
+  /** By its own clock; null while it serves. */
+  lostLeaderMs: number | null;
+}
+
+export class Oracle implements Facts {
+  readonly config: ServerConfig;
+  readonly clock: VirtualClock;
+  readonly tell: Facts["tell"];
+  readonly verdict = new Verdict();
+  readonly excuses = new Excuses(this.verdict, () => this.clock.nowMs);
+  readonly ledger: Ledger;
+  readonly refinement: Refinement;
+  /** By server. */
+  readonly files = new Map<number, Files>();
+  quietSinceMs = Number.POSITIVE_INFINITY;
+  drift = 0;
+  readonly #deadlines: Deadlines;
+  readonly #sessions = new Map<SessionId, Session>();
+  readonly #watched = new Map<number, Watched>();
+  /** By epoch. `workedMs`: by server, the time of its last step while it served. */
+  readonly #epochs = new Map<number, { leader: Watched | null; sinceMs: number; workedMs: number[] }>();
+  #aftermathMs = 0;
+  #isStopped = false;
+
+  constructor({ config, clock, tell, voters, answerMs }: OracleOptions) {
+    this.config = config;
+    this.clock = clock;
+    this.tell = tell;
+    this.ledger = new Ledger(this, voters);
+    this.#deadlines = new Deadlines(this, this.ledger, answerMs);
+    this.refinement = new Refinement({
+      voters,
+      nowMs: () => clock.nowMs,
+      failed: (detail) => this.verdict.fail(REFINEMENT, detail),
+    });
+  }
+
+  session(id: SessionId): Session {
+    if (!this.#sessions.has(id)) this.#sessions.set(id, new Session(id));
+    return this.#sessions.get(id)!;
+  }
+
+  /** The history that was watched so far has ended, as by a restore. Only complaints count from now on. */
+  stop(): void {
+    this.#isStopped = true;
+    this.refinement.stop();
+    this.#watched.clear();
+  }
+
+  /** A fault begins, or goes on. */
+  disturbed(): void {
+    this.quietSinceMs = Number.POSITIVE_INFINITY;
+    this.#aftermathMs = AFTERMATH_MS + this.config.tickTimeMs;
+  }
+
+  /** To be called regularly while no fault is left and all servers serve. */
+  quiet(): void {
+    this.quietSinceMs = Math.min(this.quietSinceMs, this.clock.nowMs);
+    if (!this.#isStopped)
+      this.#deadlines.check([...this.#watched.values()].flatMap(({ conversations }) => [...conversations]));
+  }
+
+  /** To be called for each new process. */
+  started(id: number, server: Server, disk: FakeDisk): void {
+    if (this.#isStopped) return;
+    const watched: Watched = { server, conversations: new Set(), mode: null, epoch: 0, lostLeaderMs: null };
+    const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
+    this.#watched.set(id, watched);
+    this.files.set(id, files);
+    if (!this.config.standalone) this.refinement.watch(server, disk);
+    files.watch(server);
+    before(server.storage, "append", (zxid, entry) => {
+      // A standalone server uses the zxids again that a crash has lost.
+      if (this.config.standalone || this.ledger.at(zxid) === undefined)
+        this.#proposed(id, decodeTxn(Buffer.from(entry)));
+    });
+    before(server.replica, "deliverTxn", ({ zxid }) => server.member.primary !== null && this.#committed(id, zxid));
+    before(
+      server.service,
+      "committed",
+      (txn) => watched.mode !== null && server.database.exact && this.#applied(id, server, txn),
+    );
+  }
+
+  ended(id: number): void {
+    this.#watched.delete(id);
+  }
+
+  /** To be called after each step of a server, before its effects. */
+  stepped(id: number): void {
+    const watched = this.#watched.get(id);
+    if (watched === undefined) return;
+    const { server, mode: was } = watched;
+    const mode = server.view.mode();
+    if (was !== null && was !== "read-only") this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
+    if (mode === was) return;
+    watched.mode = mode;
+    if (mode === null) {
+      if (was !== "observer") this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${was}`);
+      return;
+    }
+    watched.lostLeaderMs = null;
+    watched.epoch = this.config.standalone ? 0 : server.member.peer.context.newEpoch;
+    if (mode !== "read-only") this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
+    if (server.member.primary !== null) this.#established(id, watched);
+    this.#checkTree(id, server, "begins to serve");
+  }
+
+  /** `nowMs`: the server's monotonic clock. */
+  turnEnded(id: number, nowMs: number): void {
+    const watched = this.#watched.get(id);
+    if (watched === undefined || watched.mode !== null) return;
+    const { member, service } = watched.server;
+    watched.lostLeaderMs = member.peer.context.kind === "observer" ? null : (watched.lostLeaderMs ?? nowMs);
+    const leaderlessMs = Math.floor(nowMs - (watched.lostLeaderMs ?? nowMs));
+    if (leaderlessMs <= LONGEST_WITHOUT_LEADER_MS) return;
+    const hasClients = [...service.connections()].some(({ state }) => isServed[state]);
+    this.verdict.require("LeaderlessServerLetsGo", !hasClients, () => `s${id} has clients after ${leaderlessMs} ms`);
+  }
+
+  reported(id: number, { level, message, data }: Report): void {
+    const code = String(data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]);
+    if (code === "PURGE" && !this.#isStopped) this.files.get(id)!.purges(data!["files"] as string[]);
+    // Two servers that answer each other's answers run into the limit of the election port.
+    const isStorm = String(data?.["reason"]).endsWith("messages within a second");
+    const isComplaint = level === "error" || isStorm || message.startsWith("an event that its chart");
+    if (this.quietSinceMs > this.clock.nowMs) this.excuses.note(id, "fault in the ensemble");
+    this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
+      const version = this.ledger.at(Number(data?.["zxid"]));
+      return `s${id} reports: ${message} ${version ? `at ${describeVersion(version)}` : JSON.stringify(data ?? {})}`;
+    });
+  }
+
+  /** To be called when all servers serve. */
+  checkServers(): void {
+    for (const [id, { server, conversations }] of this.#watched) {
+      this.#checkTree(id, server, "ends the run");
+      const all = [...conversations];
+      const version = this.ledger.at(server.database.lastProcessedZxid)!;
+      if (all.some((it) => it.awaited !== null || it.mayBeClosed) || server.service.connectionCount !== all.length)
+        continue;
+      for (const conversation of all) conversation.advance(version);
+      const wrong = monitoringDifference(server, version, all, this.ledger.voters.length);
+      this.verdict.require("MonitoringFollowsModel", wrong === null, () => `on s${id}, ${wrong}`);
+    }
+  }
+
+  readonly tap: Tap = (server, connection, accept) => (peer, stream) => {
+    const watched = this.#watched.get(server);
+    if (watched === undefined) return accept(peer, stream);
+    const { conversations } = watched;
+    const { maxClientCnxns } = this.config;
+    const conversation = new Conversation({
+      ...{ facts: this, ledger: this.ledger, server, process: watched.server, connection },
+      isOneTooMany: maxClientCnxns > 0 && conversations.size >= maxClientCnxns,
+      synced: (call, zxid) => this.#synced(call, zxid),
+    });
+    const isOpen = () => this.#watched.get(server) === watched && conversations.has(conversation);
+    const closes = (): void => {
+      if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
+      if (isOpen() && this.#isCalm)
+        this.verdict.require("NoLossWithoutFault", conversation.mayBeClosed, () => `${conversation} is closed`);
+      conversations.delete(conversation);
+    };
+    conversations.add(conversation);
+    before(stream, "write", (bytes) => isOpen() && conversation.sent(bytes));
+    before(stream, "end", closes);
+    before(stream, "destroy", closes);
+    const end = accept(peer, stream);
+    before(end, "data", (chunk) => isOpen() && conversation.received(chunk));
+    before(end, "closed", () => conversations.delete(conversation));
+    return end;
+  };
+
+  get #isCalm(): boolean {
+    return this.clock.nowMs >= this.quietSinceMs + this.#aftermathMs;
+  }
+
+  #epoch(epoch: number) {
+    if (!this.#epochs.has(epoch)) this.#epochs.set(epoch, { leader: null, sinceMs: 0, workedMs: [] });
+    return this.#epochs.get(epoch)!;
+  }
+
+  #established(id: number, leader: Watched): void {
+    const { member, database } = leader.server;
+    const epoch = this.#epoch(this.config.standalone ? 0 : member.peer.context.newEpoch);
+    if (epoch.leader === leader) return;
+    Object.assign(epoch, { leader, sinceMs: this.clock.nowMs });
+    const zxid = database.lastProcessedZxid;
+    if (this.ledger.latest.zxid === 0 && zxid > 0) this.ledger.begin(zxid);
+    // An operator may have restarted the servers with other members.
+    if (!this.config.reconfigEnabled && !this.config.standalone) this.ledger.voters = member.quorum.voters;
+    const { committed } = this.ledger;
+    const isDeposed =
+      !this.config.standalone && [...this.#epochs.keys()].some((later) => later > member.peer.context.newEpoch);
+    this.verdict.require(
+      "Durability",
+      zxid >= committed.zxid || isDeposed,
+      () => `s${id} leads without ${describeVersion(committed)}`,
+    );
+    this.#committed(id, zxid);
+    if (this.config.standalone) this.ledger.latest = this.ledger.committed;
+  }
+
+  #proposed(id: number, txn: Txn): void {
+    const { ledger, config } = this;
+    const watched = this.#watched.get(id);
+    if (watched === undefined) return;
+    // A leader may propose within the step that establishes it. A successor logs the txn of a transfer before its leader.
+    if (watched.server.member.primary !== null) this.#established(id, watched);
+    const { leader, sinceMs } = this.#epoch(config.standalone ? 0 : epochOf(txn.zxid));
+    const appliedZxid = leader!.server.database.lastProcessedZxid;
+    const previous = config.standalone
+      ? ledger.latest
+      : ledger.at(counterOf(txn.zxid) > 1 ? txn.zxid - 1 : appliedZxid);
+    if (
+      !this.verdict.require(
+        "LogsAreWhole",
+        previous !== undefined,
+        () => `nobody has logged the txn before ${hex(txn.zxid)}`,
+      )
+    )
+      return;
+    ledger.proposed(txn, previous!, { id: leader!.server.config.serverId || id, appliedZxid, leadsSinceMs: sinceMs });
+  }
+
+  #committed(id: number, zxid: Zxid): void {
+    const version = this.ledger.at(zxid);
+    if (version === undefined)
+      this.verdict.require(
+        "TxnHasRequest",
+        this.#isStopped,
+        () => `s${id} has applied ${hex(zxid)}, which nobody has logged`,
+      );
+    else this.ledger.commit(version);
+  }
+
+  #applied(id: number, { database }: Server, { zxid, body, digest }: Txn): void {
+    const version = this.ledger.at(zxid);
+    if (version === undefined) return;
+    let wrong = database.agreesWith(digest)
+      ? null
+      : (treeDifference(database, version.tree) ?? "all nodes are right, and the digest in the txn is not theirs");
+    if ("path" in body) wrong ??= nodeDifference(database, version.tree, body.path);
+    this.verdict.require(
+      "TreeFollowsModel",
+      wrong === null,
+      () => `when s${id} has applied ${describeVersion(version)}, ${wrong}`,
+    );
+  }
+
+  #checkTree(id: number, { database }: Server, when: string): void {
+    const version = this.ledger.at(database.lastProcessedZxid);
+    // Only a read-only server can be ahead of the first leader.
+    const wrong = treeDifference(database, (version ?? this.ledger.committed).tree);
+    this.verdict.require(
+      "TreeFollowsModel",
+      wrong === null,
+      () => `when s${id} ${when} at ${hex(database.lastProcessedZxid)}, ${wrong}`,
+    );
+  }
+
+  /** A stale answer needs a write at a new leader before the old one notices anything, so the cause is judged too. */
+  #synced(call: Call, zxid: number): void {
+    const { after, arrivedMs, server } = call;
+    const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
+    this.verdict.require(
+      "SyncSeesAcknowledgedWrites",
+      zxid >= after.zxid,
+      () => `${answered()}, and ${hex(after.zxid)} was committed before`,
+    );
+    const isConfirmed = [...this.#epochs.values()].some(({ workedMs }) => {
+      const worked = (id: number) => (workedMs[id] ?? -1) >= arrivedMs;
+      return worked(server) && 2 * call.voters.filter(worked).length > call.voters.length;
+    });
+    // With a reconfig in between, it is not known whose quorum was asked.
+    if (call.voters.join() === this.ledger.voters.join()) this.verdict.require("SyncAsksQuorum", isConfirmed, answered);
+  }
+}

@@ -1,0 +1,89 @@
+/** Compares what a server holds, and what it tells its operator, with the reference tree. */
+import type { ModelNode, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { formatSessionId } from "../../../spec/vocabulary.ts";
+import { FourLetterWords } from "../../../src/server/admin/four-letter-words.ts";
+import type { Server } from "../../../src/server/server.ts";
+import { CONFIG_PATH, type Database } from "../../../src/server/tree/database.ts";
+import { CONTAINER_OWNER, ttlOwner } from "../../../src/server/tree/ephemeral-owner.ts";
+import { textOf } from "../../checker/witness/requests.ts";
+import type { Conversation } from "./conversation.ts";
+import { hex, type Version } from "./facts.ts";
+import { difference } from "./messages.ts";
+
+/** The first difference at this path; null if there is none. */
+export function nodeDifference({ tree }: Database, model: ZnodeTree, path: string): string | null {
+  const [node, expected] = [tree.get(path), model.nodes.get(path)];
+  if (path === CONFIG_PATH || node === expected) return null;
+  if (node === undefined || expected === undefined) return `${path} ${expected ? "is missing" : "exists"}`;
+  const found = Object.assign(tree.stat(node), {
+    ...{ data: textOf(tree.data(node)), acl: tree.acl(node) },
+    ...{ children: tree.numChildren(node), owner: tree.ephemeralOwner(node) },
+  });
+  const wrong = difference(found, { ...expected, children: expected.children.size, owner: storedOwner(expected) });
+  return wrong && `of ${path}, ${wrong}`;
+}
+
+export function treeDifference(database: Database, model: ZnodeTree): string | null {
+  for (const path of model.nodes.keys()) {
+    const wrong = nodeDifference(database, model, path);
+    if (wrong !== null) return wrong;
+  }
+  const owned = (of: Database | ZnodeTree) => ({
+    sessions: [...of.sessions].map(([id, timeoutMs]) => `${formatSessionId(id)} (${timeoutMs} ms)`),
+    ephemerals: [...of.sessions.keys()].flatMap((id) => of.ephemeralsOf(id)),
+  });
+  return difference(owned(database), owned(model));
+}
+
+/** For a server that has answered every request. */
+export function monitoringDifference(
+  server: Server,
+  version: Version,
+  conversations: readonly Conversation[],
+  voters: number,
+): string | null {
+  const { nodes, sessions } = version.tree;
+  const words = new FourLetterWords(server);
+  const ask = (word: string) => words.answer(word, Buffer.alloc(0))!;
+  const ephemerals = [...nodes].flatMap(([path, { owner }]) => (typeof owner === "bigint" ? [path] : []));
+  const watched = (...kinds: (keyof Conversation["watches"]["paths"])[]) =>
+    conversations.map(({ watches }) => [...new Set(kinds.flatMap((kind) => [...watches.paths[kind]]))]);
+  const ofData = watched("data", "persistent", "persistentRecursive");
+  const paths = [...new Set(ofData.flat())];
+  const sizes = [...nodes].map(([path, { data }]) =>
+    Buffer.byteLength(path + ((path === CONFIG_PATH ? server.database.configText : data) ?? "")),
+  );
+  const metrics = Array.from(ask("mntr").matchAll(/^zk_(\w+)\t(\d+)$/gm), ([, key, value]) => [key, Number(value)]);
+  const listed = (word: string) => ask(word).match(/(?<=^\t?)\/.*$/gm) ?? [];
+  return difference(
+    {
+      ...{
+        mntr: Object.fromEntries(metrics),
+        srvr: { zxid: /^Zxid: (.*)/m.exec(ask("srvr"))?.[1] },
+        isro: ask("isro"),
+      },
+      ...{ dump: listed("dump"), wchc: listed("wchc"), wchp: listed("wchp"), wchs: ask("wchs") },
+      cons: ask("cons").match(/(?<=sid=)\w+/g) ?? [],
+    },
+    {
+      mntr: {
+        // Apache counts the root twice.
+        ...{ znode_count: nodes.size + 1, ephemerals_count: ephemerals.length, global_sessions: sessions.size },
+        approximate_data_size: sizes.reduce((a, b) => a + b),
+        watch_count: ofData.flat().length + watched("children", "persistent").flat().length,
+        ...{ num_alive_connections: conversations.length, outstanding_requests: 0, digest_mismatches_count: 0 },
+        ...(server.view.mode() === "leader" && { synced_followers: voters - 1 }),
+      },
+      ...{ srvr: { zxid: hex(version.zxid) }, isro: "rw", dump: ephemerals, wchc: ofData.flat(), wchp: paths },
+      wchs: `${ofData.filter((own) => own.length > 0).length} connections watching ${paths.length} paths\nTotal watches:${ofData.flat().length}\n`,
+      cons: conversations.flatMap(({ handshake: { session } }) =>
+        session === null ? [] : [formatSessionId(session.id)],
+      ),
+    },
+  );
+}
+
+function storedOwner({ owner }: ModelNode): bigint {
+  if (owner === null || typeof owner === "bigint") return owner ?? 0n;
+  return owner === "container" ? CONTAINER_OWNER : ttlOwner(owner.ttlMs);
+}

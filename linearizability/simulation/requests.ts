@@ -1,0 +1,347 @@
+/**
+ * Draws requests of every kind from the reference tree. They stay near the last path, so that they meet writes that are
+ * still under way. Each run has its own kinds, names and sizes (swarm testing: Groce et al., ISSTA 2012).
+ */
+import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
+import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
+import type { MultiOp } from "../../src/common/protocol/multi.ts";
+import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
+import { Random } from "../../src/testing/random.ts";
+import { OPEN } from "../checker/witness/requests.ts";
+import { SUPER_LOGIN } from "../cluster/super-user.ts";
+import { digestOf } from "./oracle/conversation.ts";
+import { expectedWrite } from "./oracle/expected-writes.ts";
+import type { Version } from "./oracle/facts.ts";
+import type { Ledger } from "./oracle/ledger.ts";
+import type { Request } from "./oracle/messages.ts";
+
+/** simple: mostly writes that succeed. varied: every kind. large: also long values, names and multis. */
+export const MIXES = ["simple", "varied", "large"] as const;
+export type Mix = (typeof MIXES)[number];
+
+const LOGINS = ["ann:1", "ann:2", "bob:a:b", "super:guess", "eve"];
+const HOLDERS = [
+  ...["world:anyone", "world:anyone", "world:anyone", "auth:", ...LOGINS.map((login) => `digest:${digestOf(login)}`)],
+  ...[
+    "127.0.0.1",
+    "127.0.0.2",
+    "127.0.0.0/31",
+    "127.0.0.2/31",
+    "127.9.9.9/8",
+    "127.128.0.0/9",
+    "126.0.0.0/7",
+    "9.9.9.9/0",
+  ].map((it) => `ip:${it}`),
+];
+const INVALID_HOLDERS = [
+  "world:me",
+  "digest:ann",
+  "digest:a:b:c",
+  "ip:1.2.3",
+  "ip:1.2.3.4/33",
+  "ip:1.2.3.256",
+  "none:x",
+];
+const INVALID_ENDS = ["/", "/.", "/..", "\u0001", "\0"];
+const LARGE_SIZES = [255, 256, 1000, 4096, 8100, 8193, 12_000, 20_000, 70_000];
+
+type Op<Type> = Extract<MultiOp, { type: Type }>;
+type Kind = (draw: RequestSource) => Request | Request[];
+
+const KINDS = {
+  create: (draw) => draw.assume(draw.create()),
+  delete: (draw) => draw.assume(draw.delete()),
+  setData: (draw) => draw.setData(),
+  getData: (draw) => draw.read(OpCode.getData),
+  sync: (draw) => ({ type: OpCode.sync, path: draw.path() }),
+  addWatch: (draw) => ({ type: OpCode.addWatch, path: draw.watched(), mode: draw.rarely ? 2 : draw.random.below(2) }),
+  exists: (draw) => draw.read(OpCode.exists),
+  getChildren: (draw) => draw.read(draw.random.pick([OpCode.getChildren, OpCode.getChildren2])),
+  setACL: (draw) => {
+    const path = draw.existing();
+    return path === "/" ? [] : { type: OpCode.setACL, path, acl: draw.acl(), version: draw.version(path, "aversion") };
+  },
+  getACL: (draw) => ({ type: OpCode.getACL, path: draw.existing() }),
+  multi: (draw) => ({
+    type: OpCode.multi,
+    ops: draw.some(5, () => (draw.rarely ? draw.read(OpCode.getData) : draw.change())),
+  }),
+  bulk: (draw) => ({ type: OpCode.multi, ops: draw.bulk() }),
+  multiRead: (draw) => ({
+    type: OpCode.multiRead,
+    ops: draw.some(4, () =>
+      draw.rarely ? draw.change() : draw.read(draw.random.pick([OpCode.getData, OpCode.getChildren])),
+    ),
+  }),
+  getEphemerals: (draw) => ({
+    type: OpCode.getEphemerals,
+    prefixPath: draw.random.pick([null, "/", draw.path(), `${draw.path()}/`]),
+  }),
+  getAllChildrenNumber: (draw) => ({ type: OpCode.getAllChildrenNumber, path: draw.existing() }),
+  removeWatches: (draw) => ({
+    type: draw.random.pick([OpCode.checkWatches, OpCode.removeWatches]),
+    path: draw.watched(),
+    kind: draw.rarely ? 6 : draw.random.int(1, 5),
+  }),
+  setWatches: (draw) => {
+    const paths = () => draw.some(2, () => draw.watched());
+    return {
+      type: draw.random.pick([OpCode.setWatches, OpCode.setWatches2]),
+      ...{ relativeZxid: draw.zxid(), dataWatches: paths(), existWatches: paths(), childWatches: paths() },
+      ...{ persistentWatches: paths(), persistentRecursiveWatches: paths() },
+    };
+  },
+  auth: ({ random }) => [
+    {
+      ...{ type: OpCode.auth, kind: 0, scheme: random.weighted({ digest: 20, ip: 1, none: 0.3 }) },
+      auth: Buffer.from(random.chance(0.02) ? SUPER_LOGIN : random.pick(LOGINS)),
+    },
+    ...(random.chance(0.6) ? [{ type: OpCode.whoAmI }] : []),
+  ],
+  quota: (draw) => draw.quota(),
+} satisfies Record<string, Kind>;
+
+/** Kinds and create flags that show a bug only together. A run has more of one such group. */
+const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
+  {
+    weights: { setACL: 6, auth: 1, getACL: 1, exists: 3, getData: 2, getChildren: 1, addWatch: 1, removeWatches: 1 },
+    flags: [],
+  },
+  { weights: { setACL: 4, auth: 1, getACL: 1, multi: 3, multiRead: 1, setWatches: 1 }, flags: [] },
+  { weights: { exists: 3, getData: 2, getChildren: 3, addWatch: 2, removeWatches: 4, setWatches: 1 }, flags: [] },
+  { weights: { multi: 10, getChildren: 1 }, flags: [] },
+  { weights: { quota: 1, multi: 3 }, flags: [1] },
+  { weights: { getEphemerals: 1, delete: 6, bulk: 0.5, multi: 2 }, flags: [1, 1, 1, 3] },
+  { weights: { setData: 5 }, flags: [4, 4, 5, 5, 5] },
+];
+type Weights = Partial<Record<keyof typeof KINDS, number>>;
+
+const ANYBODY = { session: 1n as SessionId, zxid: 0, time: 0, extendedTypesEnabled: true, refusal: () => 0 };
+
+export class RequestSource {
+  random: Random;
+  readonly #ledger: Ledger;
+  readonly #mix: Mix;
+  readonly #weights: Weights;
+  readonly #names: readonly string[];
+  readonly #flags: readonly number[];
+  readonly #holders: readonly string[];
+  readonly #depth: number;
+  /** The last proposed tree, with the writes that were drawn since. */
+  #tree = new ZnodeTree();
+  #base: Version | null = null;
+  #last = "/";
+  #lastWatched = "/";
+
+  constructor(seed: number, mix: Mix, ledger: Ledger) {
+    const random = Random.of(seed, "requests");
+    const chosen = Object.keys(KINDS).map((kind) => [
+      kind,
+      random.pick([0, 0, 0, 0.5, 2]) * (/bulk|quota|auth/.test(kind) ? 0.3 : 1),
+    ]);
+    const long = "n".repeat(random.pick(mix === "large" ? [63, 130, 1100] : [2, 14, 63]));
+    const topic = random.pick(TOPICS);
+    this.random = random;
+    this.#ledger = ledger;
+    this.#mix = mix;
+    this.#weights =
+      mix === "simple"
+        ? { setData: 6, create: 2, delete: 0.5, getData: random.int(1, 4), sync: random.pick([0, 1, 5]), addWatch: 0.3 }
+        : {
+            ...Object.fromEntries(chosen),
+            create: random.int(3, 8),
+            delete: random.int(1, 5),
+            setData: random.int(1, 4),
+            ...topic.weights,
+          };
+    this.#names = random.pick([["a"], ["a", "ab"], ["a", "b", "é€"], [long, `${long}é`], ["zookeepers", "zookeeper"]]);
+    this.#flags =
+      mix === "simple"
+        ? [0, 1, 3]
+        : [0, ...topic.flags, ...[0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6].filter(() => random.chance(0.3))];
+    this.#holders = this.#weights.setACL
+      ? ["world:anyone", `digest:${digestOf(LOGINS[0]!)}`, ...HOLDERS.filter(() => random.chance(0.15))]
+      : [];
+    this.#depth = random.int(2, 4);
+  }
+
+  /** At least one request. */
+  next(random: Random): Request[] {
+    this.random = random;
+    const { latest } = this.#ledger;
+    if (latest !== this.#base) [this.#base, this.#tree] = [latest, latest.tree];
+    const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
+    return requests.length > 0 ? requests : this.next(random);
+  }
+
+  /** For a new connection. */
+  first(random: Random): Request[] {
+    const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(LOGINS[0]!) };
+    return [
+      ...(this.#weights.setACL && random.chance(0.6) ? [login] : []),
+      ...(random.chance(0.8) ? this.next(random) : []),
+    ];
+  }
+
+  /** Whether to make a mistake. */
+  get rarely(): boolean {
+    return this.#mix !== "simple" && this.random.chance(0.015);
+  }
+
+  some<T>(most: number, draw: () => T): T[] {
+    return Array.from({ length: this.random.int(0, most) }, draw);
+  }
+
+  /** It may or may not exist. */
+  path(): string {
+    const { random } = this;
+    const near = random.weighted({ same: 5, parent: 2, child: 3, any: 2 });
+    if (near === "parent") this.#last = parentOf(this.#last);
+    else if (near === "child" || (near === "same" && this.#last === "/")) this.#last = this.#below(this.#last);
+    else if (near === "any")
+      this.#last = random.pick([...this.#tree.nodes.keys()].filter((path) => !/^\/zookeeper\b/.test(path)));
+    return this.#last;
+  }
+
+  existing(): string {
+    return this.#prefer((path) => this.#tree.nodes.has(path));
+  }
+
+  watched(): string {
+    if (this.random.chance(0.6)) this.#lastWatched = this.path();
+    return this.#lastWatched;
+  }
+
+  /** That of a node, or the one before. */
+  zxid(): Zxid {
+    const { mzxid = 0, pzxid = 0 } = this.#ledger.committed.tree.nodes.get(this.#lastWatched) ?? {};
+    return Math.max(0, this.random.pick([mzxid, pzxid]) - this.random.below(2)) as Zxid;
+  }
+
+  version(path: string, field: "version" | "aversion" = "version"): number {
+    if (this.#mix === "simple" || this.random.chance(0.7)) return -1;
+    const { tree } = this.random.pick([this.#ledger.latest, this.#ledger.committed]);
+    return (tree.nodes.get(path)?.[field] ?? 0) + this.random.pick([0, 0, 0, 1]);
+  }
+
+  acl(): readonly Acl[] {
+    const { random } = this;
+    const entry = (): Acl => {
+      const [, scheme, id] = /^(\w+):(.*)$/.exec(random.pick(this.rarely ? INVALID_HOLDERS : this.#holders))!;
+      return { perms: random.pick([31, 31 - 2 ** random.below(5), random.below(32)]), scheme: scheme!, id: id! };
+    };
+    if (this.#holders.length === 0 || random.chance(0.3)) return OPEN;
+    return this.rarely ? [] : [entry(), ...this.some(this.#mix === "large" && random.chance(0.2) ? 40 : 2, entry)];
+  }
+
+  read<Type extends number>(type: Type): { type: Type; path: string; watch: boolean } {
+    const watch = this.random.chance(0.6);
+    const path = this.rarely ? this.random.pick([...this.#tree.nodes.keys()]) : this.existing();
+    if (watch) this.#lastWatched = path;
+    return { type, path, watch };
+  }
+
+  change(): MultiOp {
+    const kind = this.random.pick(["create", "delete", "setData", "check"] as const);
+    return kind === "check" ? { ...this.delete(), type: OpCode.check } : this.assume(this[kind]());
+  }
+
+  create(): Extract<MultiOp, { flags: number }> {
+    const { random } = this;
+    const { nodes } = this.#tree;
+    const flags = random.pick(this.#flags);
+    const path = this.#spoilt(
+      this.#prefer((it) => (!nodes.has(it) || [2, 3, 6].includes(flags)) && nodes.has(parentOf(it))),
+    );
+    const acl = random.chance(0.5) ? OPEN : this.acl();
+    const fields = { path, data: this.#data(), acl, flags: this.rarely ? random.pick([-1, 0, 1, 5, 7]) : flags };
+    if (flags === CreateFlags.container) return { type: OpCode.createContainer, ...fields };
+    if (flags < CreateFlags.container) return { type: random.pick([OpCode.create, OpCode.create2]), ...fields };
+    return {
+      type: OpCode.createTTL,
+      ...fields,
+      ttl: random.pick(this.rarely ? [0, 2 ** 40] : [1, 4, 10, 100, 2 ** 32 + 1]),
+    };
+  }
+
+  delete(): Op<typeof OpCode.delete> {
+    const path = this.#spoilt(this.#prefer((it) => this.#tree.nodes.get(it)?.children.size === 0));
+    return { type: OpCode.delete, path: this.rarely ? QUOTAS : path, version: this.version(path) };
+  }
+
+  setData(): Op<typeof OpCode.setData> {
+    const path = this.#spoilt(this.existing());
+    return { type: OpCode.setData, path, data: this.#data(), version: this.version(path) };
+  }
+
+  /** Creates many children of one node, or deletes many nodes. */
+  bulk(): MultiOp[] {
+    const { random } = this;
+    const parent = this.existing();
+    const leaves = this.#tree
+      .subtree(parent)
+      .filter((path) => /\d$/.test(path) && this.#tree.children(path).length === 0);
+    if (leaves.length > 8 || this.#tree.nodes.size > 100)
+      return leaves.filter(() => random.chance(0.8)).map((path) => ({ type: OpCode.delete, path, version: -1 }));
+    const fields = { type: OpCode.create2, path: this.#below(parent), acl: this.acl(), flags: random.pick([2, 3]) };
+    return this.some(this.#mix === "large" && parent.length < 300 ? 150 : 12, () => ({
+      ...fields,
+      data: this.#text(random.below(40)),
+    }));
+  }
+
+  /** Sets, changes or removes the quota of a child of the root, as zkCli does. */
+  quota(): Request {
+    const { random } = this;
+    const top = `${QUOTAS}/${random.pick(this.#names.filter((name) => name !== "zookeeper"))}`;
+    const paths = [top, `${top}/zookeeper_limits`, `${top}/zookeeper_stats`];
+    const [count, bytes] = [random.pick([-1, random.int(0, 6)]), random.pick([-1, random.int(0, 60)])];
+    const limits = Buffer.from(`count=1,bytes=1=;byteHardLimit=${bytes};countHardLimit=${count}`);
+    const data = [null, limits, Buffer.from("count=0,bytes=0")];
+    if (!this.#tree.nodes.has(top))
+      return {
+        type: OpCode.multi,
+        ops: paths.map((path, at) => ({ type: OpCode.create, path, data: data[at]!, acl: OPEN, flags: 0 })),
+      };
+    if (random.chance(0.7)) return { type: OpCode.getData, path: paths[2]!, watch: false };
+    if (random.chance(0.7)) return { type: OpCode.setData, path: paths[1]!, data: limits, version: -1 };
+    return { type: OpCode.multi, ops: paths.toReversed().map((path) => ({ type: OpCode.delete, path, version: -1 })) };
+  }
+
+  /** Later requests are drawn as if this one had been executed. */
+  assume<T extends MultiOp>(op: T): T {
+    this.#tree = expectedWrite(this.#tree, op as Request, ANYBODY).tree;
+    return op;
+  }
+
+  /** Sometimes any path will do, so that requests fail in every way. */
+  #prefer(isApt: (path: string) => boolean): string {
+    for (
+      let tries = this.#mix === "simple" ? 12 : this.random.pick([1, 6, 12, 12]);
+      tries > 0 && !isApt(this.path());
+      tries--
+    );
+    return this.#last;
+  }
+
+  #below(path: string): string {
+    const parent = path.split("/").length > this.#depth ? parentOf(path) : path;
+    return `${parent === "/" ? "" : parent}/${this.random.pick(this.#names)}`;
+  }
+
+  #spoilt(path: string): string {
+    return this.rarely ? path + this.random.pick(INVALID_ENDS) : path;
+  }
+
+  #data(): Buffer | null {
+    const { random } = this;
+    if (this.#mix === "simple") return this.#text(8);
+    if (this.#mix === "large" && random.chance(0.3))
+      return this.#text(random.pick(LARGE_SIZES) + random.pick([0, random.below(99)]));
+    return random.chance(0.1) ? null : this.#text(random.below(random.pick([2, 12, 12, 90])));
+  }
+
+  #text(bytes: number): Buffer {
+    return Buffer.alloc(bytes, this.random.below(36 ** 7).toString(36));
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * The simulated network as nemeses see it, with the same routes as the proxies of a fault run have. Servers are the hosts
+ * `s1`, `s2`, …; each group of clients is a host `g1`, `g2`, …, and calls server 2 `g1.s2`.
+ */
+import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
+import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
+import type { Accept, Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
+import { type ClientRoutes, type LinkKind, PEER_PORTS, type Route, type Routes } from "../cluster/testbed.ts";
+
+export const PORTS: Readonly<Record<LinkKind, number>> = { client: CLIENT_PORT, quorum: 2888, election: 3888 };
+
+/** Stands between a server and the socket of a client. `order` grows with the time at which the client began to connect. */
+export type Tap = (server: number, order: number, accept: Accept) => Accept;
+
+export class SimulatedRoutes extends SimNetwork implements Routes {
+  readonly peerLinks: Route[] = [];
+  readonly #ids: readonly number[];
+  readonly #groups = new Set<readonly Route[]>();
+  readonly #tap: Tap;
+  #lastGroup = 0;
+  #lastConnection = 0;
+
+  constructor(ids: readonly number[], options: NetworkOptions, tap: Tap) {
+    super(options);
+    this.#tap = tap;
+    this.#ids = ids;
+    for (const from of ids)
+      for (const to of ids.filter((id) => id !== from))
+        for (const kind of PEER_PORTS) this.peerLinks.push(this.#route(`s${from}`, to, kind));
+  }
+
+  get clientLinks(): readonly Route[] {
+    return [...this.#groups].flat();
+  }
+
+  async openClientLinks(): Promise<ClientRoutes> {
+    const host = `g${++this.#lastGroup}`;
+    const links = this.#ids.map((id) => this.#route(host, id, "client"));
+    this.#groups.add(links);
+    return {
+      links,
+      addresses: links.map(({ address }) => address).join(","),
+      close: async () => {
+        this.#groups.delete(links);
+        for (const link of links) {
+          link.forth.disturb({ refuse: true });
+          link.reset();
+        }
+      },
+    };
+  }
+
+  serverOf(address: string): number {
+    return Number(/s(\d+):\d+$/.exec(address)?.[1] ?? 0);
+  }
+
+  override connect(address: string, end: StreamEnd): Stream {
+    return super.connect(address.slice(address.indexOf(".") + 1), end);
+  }
+
+  protected override listenerOf(address: string): () => Accept | undefined {
+    const [listener, order] = [super.listenerOf(address), ++this.#lastConnection];
+    if (!address.endsWith(`:${PORTS.client}`)) return listener;
+    return () => listener() && this.#tap(this.serverOf(address), order, listener()!);
+  }
+
+  /** The port of an observer master shares the faults of the quorum port. */
+  override path(from: string, to: string, port: number): Path {
+    return super.path(from, to, Object.values(PORTS).includes(port) ? port : PORTS.quorum);
+  }
+
+  #route(host: string, to: number, kind: LinkKind): Route {
+    const { forth, back, open } = this.path(host, `s${to}`, PORTS[kind]);
+    return {
+      ...{ to, kind, forth, back, address: `${host}.s${to}:${PORTS[kind]}` },
+      from: host.startsWith("s") ? Number(host.slice(1)) : 0,
+      get connections() {
+        return open.size;
+      },
+      reset: () => [...open].map((connection) => connection.reset()),
+      forget: () => {
+        const connections = [...open];
+        for (const connection of connections) connection.isForgotten = true;
+        return () => connections.map((connection) => connection.reset());
+      },
+    };
+  }
+}

@@ -1,0 +1,43 @@
+/** Bugs that can be planted in the source, one per line of the files in `mutants/`. */
+import { readdirSync, readFileSync } from "node:fs";
+import * as S from "effect/Schema";
+import { UsageError } from "../../src/cli/command-line.ts";
+import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+const SourceMutant = S.Struct({
+  name: S.String,
+  /** The check that must kill it (checks.ts); default: simulate. */
+  check: S.optional(S.String),
+  /** A seed of the simulator that once killed it. It is tried first, and only saves time. */
+  seed: S.optional(S.Int),
+  file: S.String,
+  /** It occurs exactly once in the file. */
+  before: S.String,
+  after: S.String,
+  /** What goes wrong. */
+  how: S.optional(S.String),
+  /** For the check `faults`: the run, and the ids of the properties of which one must be reported. */
+  faults: S.optional(
+    S.Struct({ workloads: S.Array(S.String), nemesis: S.String, seed: S.Int, breaks: S.Array(S.String) }),
+  ),
+});
+export type SourceMutant = typeof SourceMutant.Type;
+
+const FOLDER = inCheckout("scripts/mutation/mutants");
+export const GROUPS = readdirSync(FOLDER).map((name) => name.replace(".jsonl", ""));
+
+/** `source`: the name of a group, or a file with a JSON array or JSON lines. */
+export function mutantsOf(source: string): readonly SourceMutant[] {
+  const file = GROUPS.includes(source) ? `${FOLDER}/${source}.jsonl` : source;
+  if (file.endsWith(".json")) return readJsonFile(S.Array(SourceMutant), file);
+  if (!file.endsWith(".jsonl")) throw new UsageError(`${source} is no JSON file, and none of ${GROUPS.join(", ")}.`);
+  return [...readLines(file)].map((line, at) => decodeJson(SourceMutant, line, file, at + 1));
+}
+
+/** The file with the bug. @throws UsageError if the code has changed, so that the mutant no longer fits */
+export function mutatedSource({ name, file, before, after }: SourceMutant): string {
+  const parts = readFileSync(inCheckout(file), "utf8").split(before);
+  if (parts.length !== 2) throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
+  return parts.join(after);
+}

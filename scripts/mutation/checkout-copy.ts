@@ -1,0 +1,53 @@
+/** A temporary copy of the sources and the build, in which one mutant at a time is planted. */
+import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { transformSync } from "rolldown/utils";
+import { UsageError } from "../../src/cli/command-line.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { mutatedSource, type SourceMutant } from "./catalog.ts";
+
+const COPIED = [
+  "bin",
+  "build",
+  "spec",
+  "src",
+  "model-tests",
+  "linearizability",
+  "test",
+  "package.json",
+  "tsconfig.json",
+  "tsconfig.build.json",
+  "vitest.config.ts",
+];
+
+/** Without a check of the types. @throws UsageError if the syntax is wrong */
+export function compiled(file: string, source: string): string {
+  const { code, errors } = transformSync(file, source, {
+    tsconfig: false,
+    typescript: { rewriteImportExtensions: true },
+  });
+  if (errors.length > 0) throw new UsageError(`A mutant of ${file} is no TypeScript: ${errors[0]!.message}`);
+  return code;
+}
+
+export class CheckoutCopy {
+  readonly directory = mkdtempSync(join(tmpdir(), "zoetrope-mutants-"));
+
+  constructor() {
+    process.once("exit", () => rmSync(this.directory, { recursive: true, force: true }));
+    symlinkSync(inCheckout("node_modules"), join(this.directory, "node_modules"));
+    for (const path of COPIED) this.#restore(path);
+  }
+
+  async with<T>(mutant: SourceMutant, use: () => Promise<T>): Promise<T> {
+    const [source, built] = [mutatedSource(mutant), `build/${mutant.file.replace(/ts$/, "js")}`];
+    writeFileSync(join(this.directory, mutant.file), source);
+    writeFileSync(join(this.directory, built), compiled(mutant.file, source));
+    return use().finally(() => [mutant.file, built].map((path) => this.#restore(path)));
+  }
+
+  #restore(path: string): void {
+    cpSync(inCheckout(path), join(this.directory, path), { recursive: true, filter: (it) => !it.endsWith(".map") });
+  }
+}

@@ -1,0 +1,77 @@
+/** The checks that can be run on a mutant. A mutant counts as killed only if the check names a violation. */
+import { execaNode } from "execa";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import type { SourceMutant } from "./catalog.ts";
+
+export interface Trial {
+  /** A checkout with the mutant. */
+  readonly directory: string;
+  readonly mutant: SourceMutant;
+  /** For `npm run simulate`. */
+  readonly options: readonly string[];
+}
+
+const SIMULATE = "build/linearizability/simulation/main.js";
+
+/** @throws Error if the program could not run its check */
+async function output(cwd: string, main: string, options: readonly string[], env = {}): Promise<string> {
+  const { all, exitCode } = await execaNode(main, options, {
+    cwd,
+    all: true,
+    reject: false,
+    env: { ...env, ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1" },
+  });
+  if (exitCode === 2) throw new Error(all);
+  return all;
+}
+
+/**
+ * Returns what the check reports; null if the mutant survives.
+ * @param check `simulate`, `faults`, `test FILE NAME`, or the name of a search or of a family of `npm run check:model`
+ */
+export async function killedBy(check: string, trial: Trial): Promise<string | null> {
+  const { directory } = trial;
+  if (check === "simulate") return simulated(trial);
+  if (check === "faults") return onProcesses(trial);
+  const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
+  if (file === undefined) {
+    const text = await output(directory, "build/model-tests/suite/main.js", [check]);
+    return / violated$/m.test(text) ? (/(\w+) FAILS/.exec(text)?.[1] ?? "violated") : null;
+  }
+  const text = await output(directory, "node_modules/vitest/vitest.mjs", ["run", "--bail=1", file, "-t", name], {
+    CALM_SEEDS: "6",
+  });
+  return / Tests .*failed/.test(text) ? (/^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed") : null;
+}
+
+async function simulated({ directory, options }: Trial): Promise<string | null> {
+  const text = await output(directory, SIMULATE, [
+    "--threads=1",
+    "--no-explain",
+    `--out=${directory}/runs`,
+    ...options,
+  ]);
+  const [, rule, kind, run] = /^VIOLATION of (.*?)$.*replay: .* (--seed|--schedule) (\S+)/ms.exec(text) ?? [];
+  if (rule === undefined) return null;
+  if ((await output(inCheckout("."), SIMULATE, [kind!, run!, "--no-explain"])).includes("VIOLATION"))
+    throw new Error(`This run fails without the mutant too:\n${text}`);
+  return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}${kind === "--seed" ? `; seed ${run}` : ""}`;
+}
+
+async function onProcesses({ directory, mutant }: Trial): Promise<string | null> {
+  const { workloads = ["register"], nemesis = "kill-leader", seed = 1, breaks = ["[A-Z]\\d+"] } = mutant.faults ?? {};
+  const run = [
+    `--workload=${workloads}`,
+    `--nemesis=${nemesis}`,
+    `--seed=${seed}`,
+    `--seconds=${nemesis === "none" ? 14 : 34}`,
+    "--servers=3",
+  ];
+  // The run's own exit code does not say what the history shows.
+  await output(directory, "build/linearizability/run/main.js", run).catch(String);
+  // The checker uses parts of the server, so it must not have the mutant.
+  const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [`--under=${directory}/runs`]);
+  return /violation/i.test(text.split("\n").at(-1)!)
+    ? (new RegExp(`\\b(${breaks.join("|")}) [\\w ]+`).exec(text)?.[0] ?? null)
+    : null;
+}
