@@ -77,7 +77,7 @@ export const RunManifest = S.Struct({
   box: S.Literal("white", "black"),
   system: S.String,
   servers: S.Array(Count),
-  /** Names of the workloads. The checker derives requirements from them (docs/testing.md). */
+  /** Names of the workloads. The checker derives requirements from them (docs/fault-runs.md). */
   workloads: Strings,
   nemeses: Strings,
   tickTimeMs: Count,

@@ -45,6 +45,14 @@ export const ORDINARY_ACTS = {
     scene.client.move(scene.random.chance(0.4));
     ask(scene, scene.client, scene.random.int(0, 2));
   },
+  "several moves": async (scene) => {
+    const { client, cluster, random, holdMs, sleep } = scene;
+    for (let left = random.int(2, 4); left > 0; left--) {
+      client.move(random.chance(0.4));
+      ask(scene, client, random.int(0, 2));
+      await (random.chance(0.7) ? cluster.until(() => client.isIdle, holdMs / 4) : sleep(random.next() * 3));
+    }
+  },
   close: (scene) => {
     ask(scene, scene.client, scene.random.int(0, 4));
     scene.client.send([{ type: OpCode.closeSession }]);
@@ -131,13 +139,21 @@ export const EXACT_FAULTS = {
     return lasting(scene, starts);
   },
   /** Zab is safe whomever an election chooses. */
-  "wrong leader": (scene) => {
-    if (scene.random.chance(0.7))
-      for (const link of scene.cluster.network.peerLinks) if (link.kind === "quorum") link.reset();
-    return lasting(
-      { ...scene, holdMs: Math.min(scene.holdMs, 60) },
-      scene.cluster.servers.map((it) => it.favour(scene.server.id as ServerId)),
-    );
+  "wrong leader": async (scene) => {
+    const { cluster, server, random, holdMs } = scene;
+    const deposed = cluster.servers.find((it) => cluster.role(it) === "leading") ?? server;
+    const favour = ({ id }: SimulatedMachine, forMs: number): Promise<void> => {
+      const cut = random.pick([server.id, deposed.id, random.pick(cluster.ids), null]);
+      for (const link of cluster.network.peerLinks)
+        if (link.kind === "quorum" && [link.from, link.to, null].includes(cut)) link.reset();
+      return lasting(
+        { ...scene, holdMs: forMs },
+        cluster.servers.map((it) => it.favour(id as ServerId)),
+      );
+    };
+    if (random.chance(0.5)) return favour(server, Math.min(holdMs, 60));
+    await favour(random.pick(cluster.servers), random.int(3, 14));
+    await favour(deposed, Math.min(holdMs, 60));
   },
   transfer: ({ cluster, server, random }) => {
     const successor = (cluster.role(server) === "leading" ? random.pick(cluster.ids) : server.id) as ServerId;

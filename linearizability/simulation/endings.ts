@@ -61,7 +61,7 @@ export class Endings {
       this.#await(
         () =>
           cluster.isWhole && cluster.isCaughtUp && [...cluster.oracle.files.values()].every(({ isAtRest }) => isAtRest),
-        "a snapshot, purge or scrub does not end",
+        "a snapshot or purge does not end",
       );
     await rest();
     if (!process.server!.storage.logsTxns) return;

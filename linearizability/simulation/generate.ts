@@ -6,7 +6,16 @@ import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { EXACT_FAULTS, ORDINARY_ACTS } from "./acts.ts";
 import type { Moment } from "./coverage.ts";
-import { AIMABLE, ENDINGS, FEATURES, FUZZY_SNAPSHOTS, type Schedule, type Step } from "./schedule.ts";
+import {
+  AIMABLE,
+  CUES,
+  ENDINGS,
+  FEATURES,
+  FUZZY_SNAPSHOTS,
+  PREFERS_SNAPSHOTS,
+  type Schedule,
+  type Step,
+} from "./schedule.ts";
 
 const EXACT = Object.keys(EXACT_FAULTS);
 const CRASHES = ["kill-one", "power-one", "outage, after which only a quorum starts", "txn that nobody gets"];
@@ -36,14 +45,33 @@ const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 // biome-ignore format: one line per theme
 const THEMES = {
   requests: { steps: 70, longestMs: [5, 30], acts: [["pipeline"], ["all request"], ["move", "close", "close", "request"], ["all request"], REQUESTS, ["snapshot", "pipeline", "pipeline", "all request", "kill-one"]] },
-  sessions: { steps: 14, longestMs: [800, 1500], acts: [["steady requests"], [...DELAYS, "silence"], ["silence", "forget the session", "late client", "move"], REQUESTS, [...DELAYS, ...UPHEAVALS]] },
-  moves: { steps: 44, longestMs: [30, 60, 300], acts: [DELAYS, ["request"], ["move"], [...DELAYS, "move", "move", "close", ...UPHEAVALS], ["request", ...UPHEAVALS]] },
+  sessions: { steps: 14, longestMs: [800, 1500], acts: [["steady requests"], [...DELAYS, "silence"], REQUESTS, ["silence", "forget the session", "late client", "move"], [...DELAYS, ...UPHEAVALS]] },
+  moves: { steps: 44, longestMs: [30, 60, 300], acts: [[...DELAYS, "all request"], ["request"], ["move", "several moves"], [...DELAYS, "move", "move", "close", ...UPHEAVALS], ["request", ...UPHEAVALS]] },
   failovers: { steps: 30, longestMs: [30, 100], acts: [[...DELAYS, "late input", "late disk"], ["all request"], [...UPHEAVALS, ...CRASHES], ["all request", "forget the session"], [...DELAYS, ...UPHEAVALS]] },
   leaders: { steps: 30, longestMs: [30, 100], acts: [REQUESTS, CRASHES, [...UPHEAVALS, "wrong leader", "wrong leader", "wrong leader", "wrong leader"], [...EXACT, ...AIMABLE]] },
+  members: { steps: 30, longestMs: [40, 300], acts: [[...DELAYS, "late disk", "request"], ["other roles", "transfer"], ["all request"], ["move", "transfer", "kill-one", "kill-one", "broken links", "late disk"]] },
+  minorities: { steps: 8, longestMs: [5000], acts: [REQUESTS, ["kill-quorum", "kill-quorum", "partition-one"], ["steady requests"], ["steady requests"]] },
   files: { steps: 30, longestMs: [30, 150], acts: [["pipeline", "steady requests"], ["snapshot", "purge", "late disk", "late input"], CRASHES, REQUESTS, [BIT_ROT.name, BIT_ROT.name, "fsync-error", "full-disk", "broken links", ...CRASHES]] },
   outages: { steps: 10, longestMs: [1500, 6000], acts: [["steady requests"], ANY_NEMESIS, REQUESTS, ANY_NEMESIS, [...CRASHES, "kill-quorum", "partition-one"]] },
 };
-const THEME_SHARES = { requests: 7, sessions: 2, moves: 3, failovers: 2.5, leaders: 2, files: 2, outages: 1.2 };
+const THEME_SHARES = {
+  requests: 7,
+  sessions: 2,
+  moves: 3,
+  failovers: 2.5,
+  leaders: 2,
+  members: 1.5,
+  minorities: 0.5,
+  files: 2,
+  outages: 1,
+};
+/** Where a theme has another share of a feature. */
+const FEATURE_SHARES: Partial<Record<keyof typeof THEMES, Record<string, number>>> = {
+  sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
+  moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
+  leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
+  minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
+};
 const ENDING_SHARES = { calm: 0.04, files: 0.4, "clients vanish": 0.12, outage: 0.15, restore: 0.03 };
 
 /** Production's client gives up on these, and the history checker does not know them. */
@@ -115,12 +143,14 @@ export function scheduleOf(
       random.chance(ENDING_SHARES[ending] * (name === "files" && ending === "files" ? 2 : 1)),
     ),
     clients: random.int(name === "moves" ? 1 : 2, 4),
-    features: Object.keys(FEATURES).filter((feature) => random.chance(FEATURES[feature]![0]) && fits(feature)),
+    features: Object.keys(FEATURES).filter(
+      (feature) => random.chance(FEATURE_SHARES[name]?.[feature] ?? FEATURES[feature]![0]) && fits(feature),
+    ),
     thresholds: [...THRESHOLDS.keys()].sort().filter((it) => random.chance(lowered) && fits(it)),
     syncLimitTicks: random.pick(name === "sessions" ? [5, 15] : [3, 5]),
     sessionMs: tickTimeMs * random.pick(name === "sessions" ? [3, 5] : [4, 10]),
     networkMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.3, 1]),
-    diskMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.1, 0.3, 1]),
+    diskMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : isQuiet ? [0.3, 2, 4] : [0.1, 0.3, 1]),
     checksTraces: random.chance(0.05),
   };
   return { ...schedule, steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random) };
@@ -165,6 +195,8 @@ function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number
         waitMs: rounded(waitMs * (pace === "recovery" ? 1 : random.next())),
         ...(pace === "recovery" && { until: pace }),
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
+        ...(DELAYS.includes(act) &&
+          random.chance(0.5) && { endsAt: random.pick([...Object.keys(CUES), "the end of a session"]) }),
         ...{ act, client, seed: random.below(2 ** 31) },
         server: random.weighted({
           "the leader": 1,

@@ -228,10 +228,14 @@ export class RequestSource {
     const { random } = this;
     const entry = (): Acl => {
       const [, scheme, id] = /^(\w+):(.*)$/.exec(random.pick(this.rarely ? INVALID_HOLDERS : this.#holders))!;
-      return { perms: random.pick([31, 31 - 2 ** random.below(5), random.below(32)]), scheme: scheme!, id: id! };
+      return {
+        perms: random.pick([31 - 2 ** random.below(5), 16 + random.below(16), random.below(32)]),
+        scheme: scheme!,
+        id: id!,
+      };
     };
     if (this.#holders.length === 0 || random.chance(0.3)) return OPEN;
-    return this.rarely ? [] : [entry(), ...this.some(this.#mix === "large" && random.chance(0.2) ? 40 : 2, entry)];
+    return this.rarely ? [] : [entry(), ...this.some(this.#mix === "large" && random.chance(0.2) ? 40 : 3, entry)];
   }
 
   read<Type extends number>(type: Type): { type: Type; path: string; watch: boolean } {

@@ -1,5 +1,7 @@
 /** Everything that decides a simulated run. */
 import * as S from "effect/Schema";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { MOVE_CXID, type Txn } from "../../src/common/protocol/txn.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 // Its modules declare the thresholds.
 import "../../src/server/server.ts";
@@ -54,6 +56,13 @@ export const ACT_NAMES: readonly string[] = [...Object.keys(ACTS), ...NEMESES.ma
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(({ name }) => name);
 export const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
+/** A fault can end when such a txn is proposed, so that what it has delayed meets that txn under way. */
+export const CUES: Readonly<Record<string, (txn: Txn) => boolean>> = {
+  "a move": ({ cxid }) => cxid === MOVE_CXID,
+  "the end of a session": ({ type }) => type === OpCode.closeSession,
+  "a new epoch": ({ zxid }) => zxid % 2 ** 32 === 1,
+};
+
 const Natural = S.Int.pipe(S.nonNegative());
 const oneOf = (names: Iterable<string>) => S.Literal(...names);
 
@@ -67,6 +76,7 @@ const Step = S.Struct({
   client: Natural,
   server: S.Union(S.Literal(...AIMS), Natural),
   holdMs: S.NonNegative,
+  endsAt: S.optional(oneOf(Object.keys(CUES))),
   /** Decides the act's own choices. */
   seed: Natural,
 });
@@ -115,9 +125,9 @@ export function describeSchedule(schedule: Schedule): string[] {
     ...listed("Features", schedule.features),
     ...listed("Lowered thresholds", schedule.thresholds),
     ...listed("Workloads", schedule.workloads),
-    ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs }) => {
+    ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs, endsAt }) => {
       const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${until === "recovery" ? "" : " turns"}`}`;
-      return `  after ${wait}: ${act} (client ${client % clients}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms)`;
+      return `  after ${wait}: ${act} (client ${client % clients}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`;
     }),
     ...listed("Then", [...(lasting === null ? [] : [`${lasting} stays on a minority`]), ...schedule.endings]),
   ];

@@ -24,7 +24,7 @@ import { Disaster } from "./disaster.ts";
 import { Endings, whoWaits } from "./endings.ts";
 import type { Failure } from "./oracle/rules.ts";
 import { RequestSource } from "./requests.ts";
-import { FEATURES, FUZZY_SNAPSHOTS, PREFERS_SNAPSHOTS, type Schedule, type Step } from "./schedule.ts";
+import { CUES, FEATURES, FUZZY_SNAPSHOTS, PREFERS_SNAPSHOTS, type Schedule, type Step } from "./schedule.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -142,6 +142,7 @@ class Simulation {
     // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has lost its history.
     const canRestore =
       cluster.voters.length > 1 &&
+      !this.#schedule.features.includes("sessions that stay local") &&
       !acts.includes("other roles") &&
       !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
     const disaster =
@@ -175,7 +176,7 @@ class Simulation {
       this.#coverage.awaits(this.#steps);
       await this.#wait(step);
       this.#steps++;
-      begun.push(this.#act(step, context, end.signal).catch(this.#crashed));
+      begun.push(this.#act(step, context, this.#endOf(step, end.signal)).catch(this.#crashed));
     }
     this.#coverage.awaits(this.#steps);
     await Promise.race([Promise.all(begun), this.#time.sleep(longestMs)]);
@@ -214,6 +215,14 @@ class Simulation {
         if (--left === 0) wake();
       };
     });
+  }
+
+  #endOf({ endsAt }: Step, endOfAll: AbortSignal): AbortSignal {
+    if (endsAt === undefined) return endOfAll;
+    const end = new AbortController();
+    void this.#time.sleep(LONGEST_RUN_MS, endOfAll).then(() => end.abort());
+    this.#cluster.oracle.ledger.watchers.add((txn) => !end.signal.aborted && CUES[endsAt]!(txn) && end.abort(endsAt));
+    return end.signal;
   }
 
   async #act(step: Step, workloadContext: WorkloadContext, signal: AbortSignal): Promise<void> {

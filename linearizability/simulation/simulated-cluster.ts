@@ -115,12 +115,14 @@ export class SimulatedCluster implements Testbed {
       roles.every((role, at) => role !== "looking" && (role !== "observing" || !voters.includes(at + 1))) &&
       roles.filter((role) => role === "leading").length === 1 &&
       this.servers.every(({ process }) => this.oracle.config.standalone || hasListedRole(process.server!)) &&
-      this.network.isSound(PORTS.quorum, this.time.nowMs() + this.#options.networkMs)
+      [...this.network.endsAt(PORTS.quorum)].every(({ owner, isEnding }) => owner !== null && !isEnding)
     );
   }
 
   get isQuiet(): boolean {
-    return this.#faults === 0 && this.isWhole;
+    const isPrompt = (port: number) =>
+      [...this.network.endsAt(port)].every(({ backlogMs }) => backlogMs <= this.#options.networkMs);
+    return this.#faults === 0 && this.isWhole && isPrompt(PORTS.quorum) && isPrompt(PORTS.client);
   }
 
   get isCaughtUp(): boolean {

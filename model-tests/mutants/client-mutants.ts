@@ -1,9 +1,8 @@
-/** Known bugs of sessions, clients, watches and replay: M21–M32 and M41. */
+/** Known bugs of replay and sync. */
 
 import type { Mutant } from "../checker/check.ts";
 import { SYNC_BOUNDS, syncBoundsText, syncModel } from "../models/sync/sync-model.ts";
 import { REPLAY_MUTANTS } from "./replay-mutants.ts";
-import { SESSION_MUTANTS } from "./session-mutants.ts";
 
 export const DEPOSED_SYNC: Mutant = {
   name: "M41 sync is answered without asking a quorum",
@@ -14,4 +13,4 @@ export const DEPOSED_SYNC: Mutant = {
   load: async () => syncModel(SYNC_BOUNDS, false),
 };
 
-export const CLIENT_MUTANTS: readonly Mutant[] = [...REPLAY_MUTANTS, ...SESSION_MUTANTS, DEPOSED_SYNC];
+export const CLIENT_MUTANTS: readonly Mutant[] = [...REPLAY_MUTANTS, DEPOSED_SYNC];

@@ -194,7 +194,7 @@ test("if a server does not answer at one address, the next one is tried", async 
     server.configure(withMyId(parsed, String(server.id)).config);
     // Connections to the first address are neither accepted nor refused.
     for (const port of [2888, 3888]) world.network.listen(`lost${server.id}:${port}`, "lost", () => expect.fail());
-    world.network.cut(server.name, "lost");
+    for (const { id } of world.servers) world.network.cut(server.name, `lost${id}`);
   }
   world.start();
   expect(await serving(world, world.servers, 5000)).toBe(true);

@@ -3,7 +3,6 @@
  * so there must be a written reason why no variant can violate it.
  */
 
-import { CLIENT_INVARIANTS } from "../../spec/invariants/client.invariants.ts";
 import { CONTENDER_INVARIANTS } from "../../spec/invariants/contender.invariants.ts";
 import {
   ELECTION_GOALS,
@@ -18,9 +17,7 @@ import {
   MEMBERSHIP_STEP_INVARIANTS,
 } from "../../spec/invariants/membership.invariants.ts";
 import { COUNTER_INVARIANTS, REPLAY_INVARIANTS } from "../../spec/invariants/replay.invariants.ts";
-import { SESSION_INVARIANTS } from "../../spec/invariants/session.invariants.ts";
 import { SYNC_INVARIANTS } from "../../spec/invariants/sync.invariants.ts";
-import { WATCH_INVARIANTS } from "../../spec/invariants/watch.invariants.ts";
 import {
   ZAB_INVARIANTS as PRODUCTION_INVARIANTS,
   REPAIR_INVARIANT,
@@ -33,7 +30,6 @@ import type { Mutant } from "../checker/check.ts";
 import { CALLER_IS_ANSWERED, CLEANS_UP } from "../models/contender-model.ts";
 import { IDENTITY_MUTANTS } from "../models/identity-model.ts";
 import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-model.ts";
-import { CLIENTS_GO_ON } from "../models/sessions/session-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { DEPOSED_SYNC } from "../mutants/client-mutants.ts";
@@ -43,7 +39,6 @@ import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
-import { SESSION_MUTANTS } from "../mutants/session-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 export interface Family {
@@ -95,11 +90,6 @@ export const FAMILIES: readonly Family[] = [
       "the configuration changes twice",
     ],
     mutants: RECONFIG_MUTANTS,
-  },
-  {
-    name: "sessions",
-    invariants: [...names([...SESSION_INVARIANTS, ...CLIENT_INVARIANTS, ...WATCH_INVARIANTS]), CLIENTS_GO_ON],
-    mutants: SESSION_MUTANTS,
   },
   {
     name: "contender",

@@ -12,23 +12,24 @@ import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../sr
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { generatedChecks } from "./generated-checks.ts";
 import { GeneratedRunner, type Run, runTest, testFiles } from "./runners.ts";
-import { buildSample, compiles, Mutant } from "./sample.ts";
+import { buildSample, Mutant } from "./sample.ts";
 
 /** A mutant that makes a check take so many times as long, and so much longer, is killed by it, as an endless loop is. */
 const [SLOWER, LONGER_MS] = [4, 25_000];
 
 const command = commandLine(
   "npm run tool -- mutation-score",
-  `Draws a random sample of Stryker's mutants in spec, replication, requests, sessions and persistence. Runs them against the
-  generated checks (simulator, paths, searches), and the survivors against the tests and the compiler. It takes an hour or more, saves its
+  `Draws a random sample of Stryker's mutants that compile, in spec, replication, requests, sessions and persistence. Runs them against the
+  generated checks (simulator, paths, searches), and the survivors against the tests. It takes an hour or more, saves its
   work in runs/mutation-SEED, and goes on from there when it is called again.
 
   Exit code: 0 done, 2 wrong usage.`,
 )
   .option("--seed <n>", "of the sample", integer(0), 1)
   .option("--size <n>", "number of mutants in a new sample", integer(1), 300)
-  .option("--simulated <n>", "number of simulated runs among the checks", integer(0), 300)
+  .option("--simulated <n>", "number of simulated runs among the checks", integer(0), 600)
   .option("--slowest <s>", "leave out the checks that take longer", atLeast(1), 90)
+  .option("--only <pattern>", "only the checks whose names match; they begin with simulator, paths, search or tests")
   .option("--no-system", "leave out the tests with processes")
   .option("--processes <n>", "number of checks at the same time", integer(1), availableParallelism());
 type Options = OptionsOf<typeof command>;
@@ -47,13 +48,13 @@ const Progress = S.Struct({
 });
 type Progress = typeof Progress.Type;
 
-async function main({ seed, size, simulated, slowest, system, processes }: Options): Promise<number> {
+async function main({ seed, size, simulated, slowest, only = "", system, processes }: Options): Promise<number> {
   const folder = resolve(`runs/mutation-${seed}`);
-  const [copy, plainCopy, file] = [join(folder, "checkout"), join(folder, "plain"), join(folder, "progress.json")];
+  const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
   if (!existsSync(file)) {
     rmSync(folder, { recursive: true, force: true });
     writeJsonFile(Progress, file, {
-      ...(await buildSample(seed, size, copy, plainCopy)),
+      ...(await buildSample(seed, size, copy)),
       checks: {},
       reached: [],
       killers: {},
@@ -69,7 +70,7 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
     tests.toSorted((a, b) => isPicture(a) - isPicture(b)).map((test) => `tests ${test}`),
   ];
   for (const stage of stages) {
-    const queue = stage.filter((check) => !(check in progress.checks)).values();
+    const queue = stage.filter((check) => check.match(only) && !(check in progress.checks)).values();
     const work = async (): Promise<void> => {
       const runner = new GeneratedRunner(copy, simulated);
       runner.atLoad = (await runner.run({ check: null, active: [] }, slowest * 1000)).reached;
@@ -83,14 +84,6 @@ async function main({ seed, size, simulated, slowest, system, processes }: Optio
       runner.keep(0);
     };
     await Promise.all(Array.from({ length: processes }, work));
-  }
-  if (!("types" in progress.checks)) {
-    const survivors = progress.sample.filter(({ id }) => !(id in progress.killers));
-    const nothing = { ...progress.sample[0]!, from: 0, to: 0, replacement: "{}" };
-    progress.checks["types"] = await compiles(nothing, plainCopy);
-    for (const mutant of progress.checks["types"] ? survivors : [])
-      if (!(await compiles(mutant, plainCopy))) progress.killers[mutant.id] = "types";
-    writeJsonFile(Progress, file, progress);
   }
   console.log(scoreOf(progress));
   return 0;
@@ -154,15 +147,14 @@ function scoreOf({ population, sample, checks, reached, killers }: Progress): st
   const survivors = sample.filter(({ id }) => !(id in killers));
   const killedBy = (kind: string) => Object.values(killers).filter((check) => check.startsWith(kind)).length;
   const share = (count: number) => `${count} (${Math.round((100 * count) / sample.length)} %)`;
-  const [simulator, paths, search, tests, types] = ["simulator", "paths", "search", "tests", "types"].map(killedBy);
+  const [simulator, paths, search, tests] = ["simulator", "paths", "search", "tests"].map(killedBy);
   return [
     "Checks that are too slow, or fail in the instrumented copy:",
     ...Object.keys(checks).flatMap((check) => (checks[check] ? [] : [`  ${check}`])),
     "Survivors:",
     ...survivors.map((it) => `  ${describe(it)}${reached.includes(it.id) ? "" : " (never reached)"}`).sort(),
-    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests! - types!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
-    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures: ${share(killedBy("") - types!)}.`,
-    `The compiler rejects ${types} of the rest. In all: ${share(killedBy(""))}.`,
+    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
+    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures: ${share(killedBy(""))}.`,
   ].join("\n");
 }
 

@@ -11,18 +11,9 @@ export interface ClientWorld {
     readonly seenZxid: number;
     readonly wentBack: boolean;
   }[];
-  /** Per connection: xids of the requests in the order of their arrival, and of the replies in the order of sending. */
-  readonly connections: readonly { readonly asked: readonly number[]; readonly answered: readonly number[] }[];
 }
 
 export const CLIENT_INVARIANTS = [
-  {
-    id: "C2",
-    name: "RepliesInOrder",
-    sentence: "Replies are sent in the order of the requests.",
-    holds: ({ connections }: Pick<ClientWorld, "connections">) =>
-      connections.every(({ asked, answered }) => answered.every((xid, at) => xid === asked[at])),
-  },
   {
     id: "C2",
     name: "WritesInOrder",

@@ -44,7 +44,9 @@ export class Conversation {
   #hasLastRequest = false;
   #heardMs: number;
   #answeredMs = 0;
+  #toldMs = 0;
   #wasSilent = false;
+  #isClosed = false;
 
   constructor(place: Place) {
     const { config, clock } = place.facts;
@@ -83,6 +85,14 @@ export class Conversation {
         if (!isKnown) for (const call of this.#waiting) this.#register(call);
       }
     place.facts.verdict.require("RepliesInOrder", !this.#out.isBroken, () => `${this} gets bytes that are no frame`);
+  }
+
+  /** An answer with the end of the connection right behind it makes no client believe anything. */
+  closedByServer(): void {
+    const { session } = this.handshake;
+    this.#isClosed = true;
+    if (session !== null && Math.max(this.#toldMs, this.handshake.answeredMs) === this.place.facts.clock.nowMs)
+      session.believedUntilMs = 0;
   }
 
   /** Whether the client has given the server a reason to close the connection. */
@@ -186,13 +196,14 @@ export class Conversation {
       () => `in the answer to ${describeCall(call)} at ${hex(zxid)}, ${wrong}`,
     );
     if (this.#hasLastRequest || err === ErrorCode.SESSIONEXPIRED) return;
-    const isAlive = clock.nowMs <= session.expiredMs + OUTPUT_DELAY_MS;
-    verdict.require(
-      "ConnectedMeansAlive",
-      isAlive,
-      () => `${describeCall(call)} is answered after ${session} has expired`,
-    );
+    // A client that has fallen silent is answered without a lease, unless it has ephemeral nodes to lose.
+    const isLate = clock.nowMs - this.#heardMs > this.handshake.timeoutMs / 4;
+    if (isLate && this.#seen?.tree.ephemeralsOf(session.id).length === 0) return;
     this.handshake.answered(call.arrivedMs);
+    this.#toldMs = clock.nowMs;
+    if (clock.nowMs <= session.expiredMs + OUTPUT_DELAY_MS) return;
+    const facts = () => `${describeCall(call)} is answered after ${session} has expired`;
+    clock.after(0, () => verdict.require("ConnectedMeansAlive", this.#isClosed, facts));
   }
 
   #expected(call: Call, zxid: number, err: number, session: Session): Answer {

@@ -47,7 +47,7 @@ export class Files {
     let logged: number[] = [];
     trace.watchers.add((chart, state) => {
       if (chart !== "storage") return;
-      this.#hasJob = state.split(",").some((leaf) => !/idle$|resting$/.test(leaf));
+      this.#hasJob = state.split(",").some((leaf) => !/idle$|resting$|verifying$/.test(leaf));
       logged = [];
     });
     before(storage, "append", (zxid) => logged.push(zxid));

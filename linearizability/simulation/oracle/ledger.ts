@@ -27,6 +27,8 @@ export class Ledger {
   latest: Version;
   /** After the last committed txn. */
   voters: readonly number[];
+  /** They are told of each proposal. */
+  readonly watchers = new Set<(txn: Txn) => void>();
   readonly #facts: Facts;
   readonly #versions = new Map<number, Version>();
 
@@ -74,6 +76,7 @@ export class Ledger {
       quota: { changedAt, uncountedAt: proposer.appliedZxid < changedAt ? zxid : previous.quota.uncountedAt },
     };
     this.#versions.set(zxid, this.latest);
+    for (const watcher of this.watchers) watcher(txn);
     this.#facts.tell?.(`s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${shown(sessionId)}: ${shown(txn.body)}`);
   }
 
@@ -268,7 +271,9 @@ export class Ledger {
     const session = this.#facts.session(sessionId);
     const [told] = errorsOf(body);
     if (tree.sessions.has(sessionId)) {
-      const isOwner = session.newest.connection === connection && session.newest.atMs >= this.#facts.quietSinceMs;
+      const isOwner =
+        session.newest.connection === connection &&
+        (session.newest.atMs >= this.#facts.quietSinceMs || session.timeoutsMs.length === 2);
       if (told === ErrorCode.SESSIONMOVED && session.timeoutsMs.length > 1 && !isOwner) return told;
       // During a transfer, the txn of an expiry waits behind earlier requests.
       return told === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0 ? told : 0;

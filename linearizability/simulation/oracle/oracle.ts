@@ -202,6 +202,7 @@ export class Oracle implements Facts {
       if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
       if (isOpen() && this.#isCalm)
         this.verdict.require("NoLossWithoutFault", conversation.mayBeClosed, () => `${conversation} is closed`);
+      conversation.closedByServer();
       conversations.delete(conversation);
     };
     conversations.add(conversation);

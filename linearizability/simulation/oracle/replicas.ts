@@ -54,6 +54,8 @@ export function monitoringDifference(
     Buffer.byteLength(path + ((path === CONFIG_PATH ? server.database.configText : data) ?? "")),
   );
   const metrics = Array.from(ask("mntr").matchAll(/^zk_(\w+)\t(\d+)$/gm), ([, key, value]) => [key, Number(value)]);
+  // Until its first txn, a leader shows the beginning of its epoch.
+  const epochZxid = server.view.mode() === "leader" ? server.member.peer.context.newEpoch * 2 ** 32 : 0;
   const listed = (word: string) => ask(word).match(/(?<=^\t?)\/.*$/gm) ?? [];
   return difference(
     {
@@ -74,7 +76,13 @@ export function monitoringDifference(
         ...{ num_alive_connections: conversations.length, outstanding_requests: 0, digest_mismatches_count: 0 },
         ...(server.view.mode() === "leader" && { synced_followers: voters - 1 }),
       },
-      ...{ srvr: { zxid: hex(version.zxid) }, isro: "rw", dump: ephemerals, wchc: ofData.flat(), wchp: paths },
+      ...{
+        srvr: { zxid: hex(Math.max(version.zxid, epochZxid)) },
+        isro: "rw",
+        dump: ephemerals,
+        wchc: ofData.flat(),
+        wchp: paths,
+      },
       wchs: `${ofData.filter((own) => own.length > 0).length} connections watching ${paths.length} paths\nTotal watches:${ofData.flat().length}\n`,
       cons: conversations.flatMap(({ handshake: { session } }) =>
         session === null ? [] : [formatSessionId(session.id)],

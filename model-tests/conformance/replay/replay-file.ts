@@ -6,10 +6,8 @@ import type { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import type { JoinedModel } from "../../models/joined/joined-model.ts";
-import type { SessionModel } from "../../models/sessions/session-model.ts";
 import { CHECKS, MUTANTS } from "../../suite/checks.ts";
 import { ElectionReplay } from "./election-replay.ts";
-import { SessionReplay } from "./session-replay.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
 export interface Replayed extends ReplayResult {
@@ -30,12 +28,11 @@ export async function replayFile({ check: title, property, kind, ordinals }: Rep
 }
 
 function runReal(model: Model<unknown>, bounds: string, ordinals: readonly number[]): ReplayResult {
-  if ("bounds" in model) return new SessionReplay(model as SessionModel).run(traceOf(model, ordinals));
   if ("elects" in model) return new ElectionReplay(model as ElectionModel).run(traceOf(model, ordinals));
   if ("joined" in model) return replayJoined(model as JoinedModel, traceOf(model, ordinals));
   if (model.name !== "zab") {
     throw new ReplayError(
-      `The steps of model ${model.name} are not those of real servers: only those of Zab's and the session models are.`,
+      `The steps of model ${model.name} are not those of real servers: only those of Zab and its election are.`,
     );
   }
   return new ZabReplay(realBounds(bounds)).run(model, traceOf(model, ordinals));

@@ -33,16 +33,6 @@ export class CommitGhost {
     return Math.max(this.log.at(-1)?.zxid ?? 0, this.#lastEpoch * 2 ** 32);
   }
 
-  /** The voters after the last committed txn. */
-  get voters(): readonly number[] {
-    return this.#voters;
-  }
-
-  /** The committed txns with their contents. */
-  txns(): Txn[] {
-    return this.log.map(({ zxid }) => this.#proposed.get(zxid)!);
-  }
-
   /** To be called for each new process. */
   watch(server: Server): void {
     const { storage, replica } = server;
@@ -65,8 +55,6 @@ export class CommitGhost {
     if (!leads(server)) return;
     const epoch = server.member.peer.context.newEpoch;
     if (this.epochs.findLast((known) => known.epoch === epoch) !== undefined) return;
-    // An operator may have restarted the servers with other members.
-    if (!server.config.reconfigEnabled) this.#voters = server.member.quorum.voters;
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
     this.epochs.push({ epoch, leader: serverId, history });
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
@@ -75,7 +63,6 @@ export class CommitGhost {
 
   #historyUpTo(last: Zxid): number[] {
     const before = this.epochs.find(({ epoch }) => epoch === epochOf(last))?.history ?? [];
-    // An ensemble may have been set up with a snapshot, whose txns nobody has proposed.
     const own: number[] = [];
     for (let zxid = last as number; this.#proposed.has(zxid); zxid--) own.push(zxid);
     return [...before, ...own.reverse()];
@@ -96,9 +83,6 @@ export class CommitGhost {
       kind: KINDS[body.type] ?? "write",
       path: "path" in body ? body.path : "",
       ephemeral: "ephemeral" in body && body.ephemeral,
-      via: 0,
-      owner: 0,
-      expired: null,
       isInherited,
       isReconfig,
       voters,

@@ -1,5 +1,3 @@
-/** The invariants of spec/invariants that are checked on whole servers, and the situations that a search must reach. */
-import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS } from "../../../spec/invariants/session.invariants.ts";
@@ -8,9 +6,9 @@ import { WATCH_INVARIANTS } from "../../../spec/invariants/watch.invariants.ts";
 
 export const INVARIANTS = [
   ...SERVICE_INVARIANTS,
-  ...byName(CLIENT_INVARIANTS, "WritesInOrder", "ZxidNeverFalls", "OnlyCommittedIsSeen"),
-  ...byName(SESSION_INVARIANTS, "SessionIdsAreNew", "CloseIsFinal", "NoSessionMovedReply", "ExpiredOnlyIfClosed"),
-  ...byName(WATCH_INVARIANTS, "EventBeforeReply", "NoWatchIsLost"),
+  ...CLIENT_INVARIANTS,
+  ...SESSION_INVARIANTS,
+  ...WATCH_INVARIANTS,
   ...SYNC_INVARIANTS,
 ];
 

@@ -76,7 +76,6 @@ export interface ScriptedClientOptions {
 
 export class ScriptedClient {
   readonly name: string;
-  readonly honest = true;
   readonly answers: Answer[] = [];
   readonly unanswered: { readonly xid: number; readonly connection: number }[] = [];
   readonly syncs: { readonly acknowledgedBefore: number; readonly known: number }[] = [];

@@ -164,3 +164,11 @@ test("100 000 sessions expire once each, at most one tick after their timeout", 
   const late = ids.filter((_, n) => expiredAt[n]! - lastTouch[n]! > timeoutOf(n) + TICK);
   expect({ twice, early, late }).toEqual({ twice: [], early: [], late: [] });
 });
+
+test("a session that was not heard gets the time back, but no more than its timeout", () => {
+  const sessions = tracker();
+  sessions.create(id(1), 4000, A, 20_000);
+  sessions.postpone(20_000, 24_000);
+  expect(sessions.expire(28_000)).toEqual([]);
+  expect(sessions.expire(30_000)).toEqual([id(1)]);
+});

@@ -59,12 +59,10 @@ export class SimNetwork implements Sockets {
     return () => this.#listeners.get(address)?.accept;
   }
 
-  /** Whether both ends know of each connection to this port, and nothing on them is due later than that time. */
-  isSound(port: number, untilMs: number): boolean {
+  /** Both ends of each connection to this port. */
+  *endsAt(port: number): Generator<Connection["near"]> {
     for (const path of this.#paths.values())
-      for (const { near, far } of path.port === port ? path.open : [])
-        if (!near.isSound(untilMs) || !far.isSound(untilMs)) return false;
-    return true;
+      if (path.port === port) for (const { near, far } of path.open) yield* [near, far];
   }
 
   /** Its wires take the faults that concern one port. */

@@ -182,8 +182,9 @@ class Socket implements Stream {
     return this.isCutOff && this.#segments.some(({ dueMs }) => dueMs <= this.#medium.clock.nowMs);
   }
 
-  isSound(untilMs: number): boolean {
-    return this.owner !== null && !this.isEnding && this.#lastDueMs <= untilMs;
+  /** The time until all has arrived that is on its way here. */
+  get backlogMs(): number {
+    return this.#lastDueMs - this.#medium.clock.nowMs;
   }
 
   write(bytes: Buffer): void {

@@ -125,6 +125,8 @@ test("getEphemerals returns the session's own nodes whose path starts with the p
   for (const all of [null, "", "/", "  "]) expect(list(all)).toEqual(["/a/eph", "/eph2"]);
   expect(list("/a")).toEqual(["/a/eph"]);
   expect(list("/e")).toEqual(["/eph2"]);
+  expect(list("/ab")).toEqual([]);
+  expect(list("/a/")).toEqual(["/a/eph"]);
   expect(list("/theirs")).toEqual([]);
 });
 

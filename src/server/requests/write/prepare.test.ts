@@ -52,6 +52,19 @@ test("an error txn has no digest", () => {
   expect(last(server)).toMatchObject({ body: { type: OpCode.error, err: ErrorCode.NONODE }, digest: null });
 });
 
+test("the digest is right if a leader's first write is outside it", () => {
+  const digests = [true, false].map((immediate) => {
+    const server = new StandaloneServer();
+    const client = server.connect();
+    server.immediate = immediate;
+    client.ask(...op.setData("/zookeeper/quota", "x"));
+    client.ask(...op.create("/x"));
+    expect(last(server).body).toMatchObject({ path: "/x" });
+    return last(server).digest;
+  });
+  expect(digests[1]).toEqual(digests[0]);
+});
+
 test("digests can be disabled", () => {
   const server = new StandaloneServer({ digestEnabled: false });
   server.connect().one(...op.create("/x"));
@@ -326,6 +339,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: setAcl.map((request) => ({ request })) },
   { weight: 3, arbitrary: fc.array(change, { maxLength: 5 }).map((ops) => ({ request: op.multi(ops) })) },
   { weight: 1, arbitrary: fc.constant({ request: op.closeSession }) },
+  // This node does not count in the digest.
+  { weight: 1, arbitrary: fc.constant({ request: op.setData("/zookeeper/quota", "x") }) },
   { weight: 4, arbitrary: fc.integer({ min: 1, max: 4 }).map((commits) => ({ commits })) },
 );
 
