@@ -120,7 +120,7 @@ export function whoWaits({ servers }: SimulatedCluster): string {
     if (server === null) return `server ${id} is down`;
     const { state, description, context } = server.member.peer;
     const leader = context.leader === null ? "" : ` (leader ${context.leader})`;
-    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description}`}`;
+    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description?.replace(/\.$/, "")}`}`;
   });
   return `\n${lines.map((line) => `    ${line}`).join("\n")}`;
 }

@@ -79,6 +79,7 @@ const NOT_WITH_WORKLOADS = [
   "sessions that stay local",
   "impatient throttle",
   "few connections",
+  "few identities",
   "small records",
   "constant snapshots",
   "unused containers go",

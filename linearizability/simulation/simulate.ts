@@ -294,8 +294,8 @@ class Simulation {
     // A reconfig or a repair may still be under way, which would change who can be a quorum.
     if (["reconfig", "other roles", "bit-rot"].some((name) => acts.includes(name))) await this.#endings.recovery();
     const random = Random.of(seed, "lasting");
-    const core = random.shuffled(cluster.voters).slice(0, cluster.quorum);
-    if (core.length < 2 && !cluster.oracle.config.leaderServes) return;
+    const core = random.shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged)).slice(0, cluster.quorum);
+    if (core.length < cluster.quorum || (core.length < 2 && !cluster.oracle.config.leaderServes)) return;
     // The quorum must then know from its own files that it is one.
     for (const server of random.chance(0.4) ? cluster.servers : []) await server.kill().then(() => server.start());
     const end = new AbortController();

@@ -49,6 +49,8 @@ export class SimulatedMachine implements Machine {
   excused: string | null = null;
   /** Its trace cannot be checked after its files or its election were changed from outside. */
   isTraceable = true;
+  /** Whether its files may have damage that it has not repaired. */
+  isDamaged = false;
   /** Whether it has reported damage, and none was done since. */
   #isRepairing = false;
   /** The server that it is told to elect. */
@@ -109,7 +111,7 @@ export class SimulatedMachine implements Machine {
         if (input.type === "TURN_ENDED") oracle.turnEnded(this.id, nowMs());
         else if (this.#favourite !== null) this.#appoint(server!, this.#favourite);
         if (this.#isRepairing && server!.member.peer.hasTag("established") && server!.storage.damage === null) {
-          this.#isRepairing = false;
+          this.isDamaged = this.#isRepairing = false;
           oracle.excuses.note(this.id, "damage");
         }
         for (const effect of effects) if (effect.type === "process.exit") this.#exits(effect.reason);
@@ -271,6 +273,7 @@ export class SimulatedMachine implements Machine {
     const { oracle } = this.#options;
     // The files with which it is set up are no damage.
     if (!oracle.files.has(this.id)) return;
+    this.isDamaged = true;
     this.isTraceable = this.#isRepairing = false;
     oracle.excuses.note(this.id, "damage", Number.POSITIVE_INFINITY);
     if (this.excused === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);

@@ -44,7 +44,6 @@ export class ChartClaims implements Judge {
     this.#states.clear();
     this.#lastOfPeer = "peer: recovering";
     this.#hot = new Map();
-    justTaken.clear();
   }
 
   /** To be called after each step of a chart, before its effects. @returns the state from before */
@@ -84,6 +83,11 @@ export class ChartClaims implements Judge {
   /** The transition has happened at a server for which it is none of these actions, such as one without a vote. */
   waive(...actions: ActionName[]): void {
     for (const action of actions) this.#due.delete(action);
+  }
+
+  /** Servers that nobody watches may have stepped since the last time. */
+  stepBegins(): void {
+    justTaken.clear();
   }
 
   stepEnded(): void {

@@ -68,6 +68,7 @@ export class ProcessProbe {
     const step = server.step.bind(server);
     server.step = (input, effects) => {
       const earlier = effects.length;
+      claims.stepBegins();
       step(input, effects);
       if (effects.length > earlier) this.#leases.wrote(effects.slice(earlier));
       claims.stepEnded();

@@ -76,6 +76,8 @@ export class Session {
   isReadOnly = false;
   /** Whether its client has asked for its end. */
   isGivenUp = false;
+  /** The zxid of its last committed move. */
+  movedAt = 0;
   /** Of each connection that has asked for it. */
   readonly timeoutsMs: number[] = [];
   /** The connection that has asked last, and when; 0 if another one may still take the session from it. */

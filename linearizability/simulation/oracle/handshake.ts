@@ -138,15 +138,15 @@ export class Handshake {
   }
 
   #attach(session: Session): void {
-    const { connection, facts } = this.#place;
+    const { connection, facts, process } = this.#place;
     this.session = session;
     session.timeoutsMs.push(this.timeoutMs);
     session.believedUntilMs = 0;
     session.activeMs = facts.clock.nowMs;
     // Of two moves that are under way together, a server cannot tell which is the later.
-    const isContested = [...session.unansweredMs].some(
-      (ms) => facts.clock.nowMs - Math.max(ms, facts.quietSinceMs) < LONGEST_MOVE_MS,
-    );
+    const isContested =
+      process.database.lastProcessedZxid < session.movedAt ||
+      [...session.unansweredMs].some((ms) => facts.clock.nowMs - Math.max(ms, facts.quietSinceMs) < LONGEST_MOVE_MS);
     session.unansweredMs.add(this.arrivedMs);
     session.newest = { connection: isContested ? 0 : connection, atMs: facts.clock.nowMs };
   }

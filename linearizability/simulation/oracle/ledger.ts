@@ -117,6 +117,7 @@ export class Ledger {
         () => `${session} expires ${Math.ceil(leftMs)} ms before its client gives up`,
       );
     }
+    if (cxid === MOVE_CXID) session.movedAt = zxid;
     if (errorsOf(body).includes(ErrorCode.SESSIONMOVED)) return;
     if (calls.length === 1 && changes.length > 0) this.#checkOrder(session, calls[0]!, zxid);
     for (const call of calls) call.zxid ??= zxid;

@@ -357,6 +357,7 @@ export class EnsembleMember {
         this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
       },
       outvoted: () => this.#peer.outvoted(),
+      isBetweenRoles: () => !this.peer.matches("leading") && !this.peer.matches("looking"),
       charts: new ChartRunners({
         ...this.#options,
         stepped: (chart, from, event, to, content) => {

@@ -179,6 +179,8 @@ export interface ElectionWorld extends Pick<RoleWorld, "self" | "quorum" | "char
   elected(leader: ServerId): void;
   /** The elected leader will not be established, so this server must start a new election. */
   outvoted(): void;
+  /** Whether the role from the last election has ended, and the next election waits for the disk. */
+  isBetweenRoles?(): boolean;
 }
 
 /** Notifications between servers in elections. Only the latest one to each server matters and replaces earlier ones. */

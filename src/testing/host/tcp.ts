@@ -235,6 +235,9 @@ class Socket implements Stream {
     this.#isReset = true;
     this.#loseSome();
     if (this.isCutOff || this.#connection.isForgotten) this.#segments = [];
+    this.#segments = this.#segments.map(({ segment }) => ({ segment, dueMs: this.#medium.clock.nowMs }));
+    if (this.#arrival !== null) this.#arrival.cancelled = true;
+    this.#arrival = null;
     this.isEnding = false;
     this.#lastDueMs = 0;
     this.expect(RESET);
@@ -258,6 +261,11 @@ class Socket implements Stream {
         ...{ bytes: segment, sentMs: clock.nowMs, arrivesMs: this.#lastDueMs },
       });
     this.isEnding = segment === FIN || typeof segment === "string";
+    // A write that waits for room fails, so even an owner that reads nothing learns of the end.
+    if (this.isEnding && this.#isPaused && this.#connection.peerOf(this).#onRoom.length > 0) {
+      this.#segments = this.#segments.slice(-1);
+      this.#isPaused = false;
+    }
     this.receive();
   }
 

@@ -69,7 +69,8 @@ export class ElectionRole implements RoleElection {
 
   #settledState(vote: Vote): PeerState {
     const { self, quorum } = this.#world;
-    if (vote.leader === self) return "LEADING";
+    // Others would join a leader that has stepped down again and again, for as long as its disk hangs.
+    if (vote.leader === self && !this.#world.isBetweenRoles?.()) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
   }
 }

@@ -145,6 +145,11 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     return new Map(told);
   }
 
+  /** A round of pings that has begun without this learner may need its answer. */
+  served(handler: LearnerHandler): void {
+    if (this.primary?.proof.isInRound) this.ping(handler);
+  }
+
   /** Pings the synchronized learners that expect it more often than every half tick. */
   pingLearners(expects: (sid: ServerId) => boolean): void {
     if (this.broadcast === null) return;

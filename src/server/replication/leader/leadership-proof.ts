@@ -50,6 +50,10 @@ export class LeadershipProof {
     this.#ping = ping;
   }
 
+  get isInRound(): boolean {
+    return this.#roundsStarted > this.#roundsProven;
+  }
+
   get pendingCount(): number {
     return this.#pending.length - this.#oldest;
   }
@@ -81,7 +85,7 @@ export class LeadershipProof {
 
   /** The link was pinged for another reason. A learner that joined during the round counts from now on. */
   pinged(link: PingedLink): void {
-    if (this.#roundsStarted > this.#roundsProven && !this.#wanted.has(link)) this.#wanted.set(link, link.pingsSent);
+    if (this.isInRound && !this.#wanted.has(link)) this.#wanted.set(link, link.pingsSent);
   }
 
   /** To be called after an answered ping or a commit. */

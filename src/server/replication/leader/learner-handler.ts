@@ -62,6 +62,8 @@ export interface HandlersLeader {
   joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
   epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;
   newLeaderAcked(handler: LearnerHandler): void;
+  /** The learner has been sent UPTODATE. */
+  served?(handler: LearnerHandler): void;
   left(handler: LearnerHandler, reason: string): void;
   /** Sends the txns that the learner lacks and registers it for live packets; ends with HISTORY_SENT. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void;
@@ -319,11 +321,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
             // A learner answers no ping before this point, so answers are counted from here.
             this.pingsSent = 0;
             this.pingsAnswered = 0;
-            return this.link.send(
-              PacketType.UPTODATE,
-              -1,
-              leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null,
-            );
+            this.link.send(PacketType.UPTODATE, -1, leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null);
+            return leader.served?.(this);
         }
         return;
       case "link.close":
