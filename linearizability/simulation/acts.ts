@@ -63,6 +63,7 @@ export const ORDINARY_ACTS = {
     client.silentUntilMs = cluster.time.nowMs() + holdMs;
     return sleep(holdMs);
   },
+  guests: ({ client, random }) => Array.from({ length: random.int(1, 7) }, () => client.bringGuest()),
   impostor: ({ client }) => client.impersonate(),
   "unknown request": ({ client, random }) =>
     client.send([

@@ -1,10 +1,8 @@
 /** The guided search: many runs on all cores. Some are new, and the others branch off where a run has reached something rare. */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import type { AnyStateNode } from "xstate";
-import { charts } from "../../spec/charts.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Moment } from "./coverage.ts";
+import { type Moment, STATES } from "./coverage.ts";
 import { mutated, scheduleOf } from "./generate.ts";
 import { EXCUSES, excuseName } from "./oracle/excuses.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
@@ -123,24 +121,3 @@ function brokenOff(error: Error): Outcome {
     events: 0,
   };
 }
-
-/** These charts take their steps outside the server's trace. */
-const UNTRACED = [
-  "login",
-  "session",
-  "server-connection",
-  "client-connection",
-  "forwarded-write",
-  "lease-renewal",
-  "contender",
-];
-
-/** Without the states that a chart only passes through within a step. */
-function leavesOf({ states, always, path }: AnyStateNode): string[] {
-  if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
-  return Object.keys(states).length === 0 ? [path.join(".")] : Object.values(states).flatMap(leavesOf);
-}
-
-const STATES: readonly string[] = charts
-  .filter(({ machine }) => !UNTRACED.includes(machine.id))
-  .flatMap(({ machine }) => leavesOf(machine.root).map((leaf) => `${machine.id}: ${leaf}`));

@@ -3,8 +3,10 @@
  * kind is a transition of any chart, compiled or not, with the states of its server's main charts. The other is the states
  * of all peer charts together.
  */
+import type { AnyStateNode } from "xstate";
 import { machineOf } from "../../model-tests/conformance/traces/life.ts";
 import { before } from "../../model-tests/refinement/intercept.ts";
+import { charts } from "../../spec/charts.ts";
 import { CompiledTable, UNEXPECTED } from "../../src/common/charts/compiled-table.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { VirtualClock } from "../../src/testing/host/clock.ts";
@@ -92,3 +94,24 @@ function hashOf(text: string): number {
     );
   return hashes.get(text)!;
 }
+
+/** These charts take their steps outside the server's trace. */
+const UNTRACED = [
+  "login",
+  "session",
+  "server-connection",
+  "client-connection",
+  "forwarded-write",
+  "lease-renewal",
+  "contender",
+];
+
+/** Without the states that a chart only passes through within a step. */
+function leavesOf({ states, always, path }: AnyStateNode): string[] {
+  if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
+  return Object.keys(states).length === 0 ? [path.join(".")] : Object.values(states).flatMap(leavesOf);
+}
+
+export const STATES: readonly string[] = charts
+  .filter(({ machine }) => !UNTRACED.includes(machine.id))
+  .flatMap(({ machine }) => leavesOf(machine.root).map((leaf) => `${machine.id}: ${leaf}`));

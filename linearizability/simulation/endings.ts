@@ -63,6 +63,7 @@ export class Endings {
           cluster.isWhole && cluster.isCaughtUp && [...cluster.oracle.files.values()].every(({ isAtRest }) => isAtRest),
         "a snapshot or purge does not end",
       );
+    await this.#scrubs();
     await rest();
     if (!process.server!.storage.logsTxns) return;
     files.check(process.server!, this.#random);
@@ -101,6 +102,19 @@ export class Endings {
     for (const client of this.#clients.splice(0)) client.vanish();
     const objection = await disaster.strike();
     this.#cluster.oracle.verdict.require("RestoreBeginsAnew", objection === null, () => objection!);
+  }
+
+  /** A server with damage that it has not repaired gets the time to find it. */
+  async #scrubs(): Promise<void> {
+    const cluster = this.#cluster;
+    const { verdict, config } = cluster.oracle;
+    for (const { id, isDamaged, process } of cluster.servers) {
+      if (!isDamaged || !process.server?.storage.logsTxns || config.tickTimeMs > 200) continue;
+      const rounds = () => process.server?.view.counters.scrubRounds ?? 0;
+      const before = rounds();
+      const hasEnded = await cluster.until(() => rounds() > before, 1500 * config.tickTimeMs);
+      verdict.require("DamageIsMended", hasEnded, () => `s${id} never finds its files whole`);
+    }
   }
 
   async #await(condition: () => boolean, otherwise: string): Promise<void> {

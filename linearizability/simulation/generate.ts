@@ -12,6 +12,7 @@ import {
   ENDINGS,
   FEATURES,
   FUZZY_SNAPSHOTS,
+  PHASES,
   PREFERS_SNAPSHOTS,
   type Schedule,
   type Step,
@@ -38,6 +39,7 @@ const UPHEAVALS = [
   "other roles",
   "stop-one",
 ];
+const upsets = (act: string) => [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(act);
 const REQUESTS = ["request", "all request", "pipeline"];
 const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 
@@ -46,9 +48,9 @@ const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 const THEMES = {
   requests: { steps: 70, longestMs: [5, 30], acts: [["pipeline"], ["all request"], ["move", "close", "close", "request"], ["all request"], REQUESTS, ["snapshot", "pipeline", "pipeline", "all request", "kill-one"]] },
   sessions: { steps: 14, longestMs: [800, 1500], acts: [["steady requests"], [...DELAYS, "silence"], REQUESTS, ["silence", "forget the session", "late client", "move"], [...DELAYS, ...UPHEAVALS]] },
-  moves: { steps: 44, longestMs: [30, 60, 300], acts: [[...DELAYS, "all request"], ["request"], ["move", "several moves"], [...DELAYS, "move", "move", "close", ...UPHEAVALS], ["request", ...UPHEAVALS]] },
+  moves: { steps: 44, longestMs: [30, 60, 300], acts: [[...DELAYS, "all request"], ["request"], ["move", "several moves"], [...DELAYS, "move", "move", "close", ...UPHEAVALS], ["request", "close", "close", "close", "kill-leader", "broken links"]] },
   failovers: { steps: 30, longestMs: [30, 100], acts: [[...DELAYS, "late input", "late disk"], ["all request"], [...UPHEAVALS, ...CRASHES], ["all request", "forget the session"], [...DELAYS, ...UPHEAVALS]] },
-  leaders: { steps: 30, longestMs: [30, 100], acts: [REQUESTS, CRASHES, [...UPHEAVALS, "wrong leader", "wrong leader", "wrong leader", "wrong leader"], [...EXACT, ...AIMABLE]] },
+  leaders: { steps: 44, longestMs: [30, 100], acts: [["request", "late disk"], REQUESTS, [...CRASHES, "txn that nobody gets", "broken links"], [...UPHEAVALS, "wrong leader", "wrong leader", "wrong leader", "wrong leader"], [...CRASHES, ...CRASHES, ...CRASHES, ...EXACT, ...AIMABLE]] },
   members: { steps: 30, longestMs: [40, 300], acts: [[...DELAYS, "late disk", "request"], ["other roles", "transfer"], ["all request"], ["move", "transfer", "kill-one", "kill-one", "broken links", "late disk"]] },
   minorities: { steps: 8, longestMs: [5000], acts: [REQUESTS, ["kill-quorum", "kill-quorum", "partition-one"], ["steady requests"], ["steady requests"]] },
   files: { steps: 30, longestMs: [30, 150], acts: [["pipeline", "steady requests"], ["snapshot", "purge", "late disk", "late input"], CRASHES, REQUESTS, [BIT_ROT.name, BIT_ROT.name, "fsync-error", "full-disk", "broken links", ...CRASHES]] },
@@ -117,6 +119,7 @@ export function scheduleOf(
   const others = [
     random.pick(Object.keys(ORDINARY_ACTS)),
     ...(!isQuiet && random.chance(0.3) ? [random.pick(EXACT)] : []),
+    ...(!isQuiet && random.chance(0.15) ? [random.pick(NEMESES).name] : []),
   ];
   const acts = compatible(
     [...(focus ? [focus] : []), ...theme.acts.map((list) => random.pick(list)), ...others],
@@ -143,7 +146,7 @@ export function scheduleOf(
     endings: ENDINGS.filter((ending) =>
       random.chance(ENDING_SHARES[ending] * (name === "files" && ending === "files" ? 2 : 1)),
     ),
-    clients: random.int(name === "moves" ? 1 : 2, 4),
+    clients: name === "leaders" ? random.int(1, 2) : random.int(name === "moves" ? 1 : 2, 4),
     features: Object.keys(FEATURES).filter(
       (feature) => random.chance(FEATURE_SHARES[name]?.[feature] ?? FEATURES[feature]![0]) && fits(feature),
     ),
@@ -154,6 +157,7 @@ export function scheduleOf(
     diskMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : isQuiet ? [0.3, 2, 4] : [0.1, 0.3, 1]),
     checksTraces: random.chance(0.05),
   };
+  if (schedule.features.includes("few connections")) acts.push("guests");
   return { ...schedule, steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random) };
 }
 
@@ -173,6 +177,8 @@ export function mutated(schedule: Schedule, { step, waitMs, server }: Moment, ra
 function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number, random: Random): Step[] {
   const rounded = (ms: number) => Math.round(ms * 100) / 100;
   const recovers = random.pick([0.3, 0.9, 0.9]);
+  // Most can go wrong between a history and its currentEpoch.
+  const phases = [PHASES, PHASES.filter((it) => /logging|persistingCurrent/i.test(it))].map((it) => random.pick(it));
   const steps: Step[] = [];
   while (steps.length < count) {
     const client = random.below(12);
@@ -181,7 +187,13 @@ function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number
     for (const [at, act] of episode.entries()) {
       const pace =
         at > 0
-          ? random.weighted({ now: 2, soon: 4, turns: 3, later: 1 })
+          ? random.weighted({
+              now: 2,
+              soon: 4,
+              turns: 3,
+              later: 1,
+              phase: upsets(act) && episode.slice(0, at).some(upsets) ? 7 : 0,
+            })
           : random.chance(recovers)
             ? "recovery"
             : "later";
@@ -190,18 +202,20 @@ function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number
         soon: 4 * networkMs + diskMs,
         turns: longestMs / 2,
         later: longestMs,
+        phase: 2 * longestMs,
         recovery: 6 * longestMs,
       }[pace];
       steps.push({
         waitMs: rounded(waitMs * (pace === "recovery" ? 1 : random.next())),
         ...(pace === "recovery" && { until: pace }),
+        ...(pace === "phase" && { until: random.pick(phases) }),
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
         ...(DELAYS.includes(act) &&
           random.chance(0.5) && { endsAt: random.pick([...Object.keys(CUES), "the end of a session"]) }),
         ...{ act, client, seed: random.below(2 ** 31) },
         server: random.weighted({
           "the leader": 1,
-          "the last to act": pace === "turns" ? 5 : 0,
+          "the last to act": pace === "turns" ? 5 : pace === "phase" ? 15 : 0,
           "any server": 1,
           [aim]: 5,
         }) as Step["server"],

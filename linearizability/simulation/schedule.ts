@@ -3,6 +3,7 @@ import * as S from "effect/Schema";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../src/common/protocol/txn.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
+import { STATES } from "./coverage.ts";
 // Its modules declare the thresholds.
 import "../../src/server/server.ts";
 import { NEMESES } from "../nemeses/index.ts";
@@ -41,6 +42,7 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   "impatient throttle": [0.05, "request_throttle_max_requests=4", "throttled_op_wait_time=3"],
   "few identities": [0.1, "zoetrope.maxIdentities=2"],
   "few connections": [0.05, "maxClientCnxns=6"],
+  "large requests are counted": [0.1, "largeRequestThreshold=40"],
   "small records": [0.15, "jute.maxbuffer=16384"],
   "times to live": [0.8, "extendedTypesEnabled=true"],
   "frequent removals": [0.7, "znode.container.checkIntervalMs=4"],
@@ -56,6 +58,11 @@ export const ACT_NAMES: readonly string[] = [...Object.keys(ACTS), ...NEMESES.ma
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(({ name }) => name);
 export const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
+/** The states of the peer chart between an election and the broadcast. */
+export const PHASES = STATES.flatMap(
+  (it) => /^peer: ((lead|follow)ing\.(discovery|synchronization).*)/.exec(it)?.[1] ?? [],
+);
+
 /** A fault can end when such a txn is proposed, so that what it has delayed meets that txn under way. */
 export const CUES: Readonly<Record<string, (txn: Txn) => boolean>> = {
   "a move": ({ cxid }) => cxid === MOVE_CXID,
@@ -69,8 +76,8 @@ const oneOf = (names: Iterable<string>) => S.Literal(...names);
 const Step = S.Struct({
   /** Since the step before. */
   waitMs: S.NonNegative,
-  /** With this, the wait ends early: when all is well again, or after so many turns in which charts or files have changed. */
-  until: S.optional(S.Union(S.Literal("recovery"), Natural)),
+  /** With this, the wait ends early: when all is well again, a server is in this state, or charts or files have changed in so many turns. */
+  until: S.optional(S.Union(oneOf(["recovery", ...PHASES]), Natural)),
   act: oneOf(ACT_NAMES),
   /** Counted from 0, and taken modulo the number of clients. */
   client: Natural,
@@ -126,7 +133,7 @@ export function describeSchedule(schedule: Schedule): string[] {
     ...listed("Lowered thresholds", schedule.thresholds),
     ...listed("Workloads", schedule.workloads),
     ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs, endsAt }) => {
-      const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${until === "recovery" ? "" : " turns"}`}`;
+      const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${typeof until === "string" ? "" : " turns"}`}`;
       return `  after ${wait}: ${act} (client ${client % clients}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`;
     }),
     ...listed("Then", [...(lasting === null ? [] : [`${lasting} stays on a minority`]), ...schedule.endings]),

@@ -201,18 +201,18 @@ class Simulation {
     return this.#clients.at(-1)!;
   }
 
-  #wait({ waitMs, until = Number.POSITIVE_INFINITY }: Step): Promise<unknown> {
+  #wait({ waitMs, until }: Step): Promise<unknown> {
     const cluster = this.#cluster;
     if (until === "recovery")
       return cluster.until(() => cluster.isQuiet && this.#clients.every(({ isIdle }) => isIdle), waitMs);
     const { clock, woken } = this.#time;
-    let left = until;
+    let turns = 0;
     return new Promise((resolve) => {
       const wake = () => resolve(woken());
       clock.after(waitMs, wake);
       this.#coverage.turned = (server) => {
         this.#lastToAct = server;
-        if (--left === 0) wake();
+        if (until === ++turns || until === cluster.servers[server - 1]!.process.server?.member.peer.state) wake();
       };
     });
   }

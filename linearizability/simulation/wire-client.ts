@@ -109,6 +109,12 @@ export class WireClient {
     void this.#cluster.probe(this.#random.pick(this.#cluster.servers), "client", writer.take(), 50);
   }
 
+  /** Somebody else opens a session at its server, and leaves soon. */
+  bringGuest(): void {
+    this.#greet(NO_SESSION);
+    void this.#cluster.probe(this.#cluster.servers[this.server - 1]!, "client", writer.take(), 20);
+  }
+
   /** Reads nothing from its connection for so long. */
   stopReading(forMs: number): void {
     const stream = this.#link?.stream;
@@ -179,7 +185,10 @@ export class WireClient {
     }
     if (writer.offset === 0) return;
     link.sentMs = this.#nowMs;
-    link.stream.write(writer.take());
+    let bytes = writer.take();
+    for (let single = this.#random.chance(0.03) ? 6 : 0; single > 0; single--, bytes = bytes.subarray(1))
+      link.stream.write(bytes.subarray(0, 1));
+    link.stream.write(bytes);
   }
 
   #received(link: Link, frame: JuteReader): void {

@@ -110,7 +110,7 @@ export const electionMachine = setup({
     establishedElsewhere: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
     lacksWitnesses: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") && unheardWitnesses(context, event).length > 0,
+      isNotification(event, "FOLLOWING", "LEADING", "OBSERVING") && unheardWitnesses(context, event).length > 0,
     /** A notification from a server that is a voter only in a different configuration. */
     fromOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && event.quorum !== undefined && !counts({ context, event }),

@@ -35,7 +35,8 @@ export class Conversation {
   #lastWrite: Call | null = null;
   /** The identities after all logins that were received, that were answered, and that were answered before `#seen`. */
   readonly #callers: Record<"received" | "answered" | "seen", Caller>;
-  /** The newest tree that the client was shown. */
+  /** The newest zxid that the client was shown, and the tree up to which its watches have fired. */
+  #shownZxid: number | null = null;
   #seen: Version | null = null;
   #due: DueEvent[] = [];
   /** Events without a zxid, which belong to the next answer. */
@@ -336,7 +337,8 @@ export class Conversation {
   #show(zxid: number, what: () => string): Version | null {
     const { facts, ledger } = this.place;
     const version = ledger.at(zxid);
-    const seenZxid = this.#seen?.zxid ?? this.handshake.request!.lastZxidSeen;
+    const seenZxid = this.#shownZxid ?? this.handshake.request!.lastZxidSeen;
+    this.#shownZxid = zxid;
     const isSound =
       facts.verdict.require(
         "OnlyCommittedIsSeen",

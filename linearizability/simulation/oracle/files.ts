@@ -26,6 +26,7 @@ export class Files {
   readonly #ledger: Ledger;
   readonly #id: number;
   readonly #disk: FakeDisk;
+  #foundDamaged = "";
   #appliedMs = 0;
   #hasJob = true;
 
@@ -81,6 +82,19 @@ export class Files {
       isEnough || this.#isDamaged,
       () => `s${this.#id} removes ${doomed.join(", ")}, and keeps ${kept.map(({ name }) => name).join(", ")}`,
     );
+  }
+
+  /** The scrubber has found a file damaged; with null, it reports that it has replaced that file. */
+  scrubbed(file: string | null): void {
+    // A new snapshot can have the name of the damaged one.
+    const log = this.#foundDamaged.replace("log/", "");
+    if (file !== null) this.#foundDamaged = file;
+    else
+      this.#facts.verdict.require(
+        "DamageIsMended",
+        !this.#disk.files("log").has(log),
+        () => `s${this.#id} keeps ${log}`,
+      );
   }
 
   /** A purge has ended, and no snapshot was taken meanwhile. */

@@ -163,6 +163,8 @@ export class Oracle implements Facts {
   reported(id: number, { level, message, data }: Report): void {
     const code = String(data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]);
     if (code === "PURGE" && !this.#isStopped) this.files.get(id)!.purges(data!["files"] as string[]);
+    if (code.startsWith("SCRUB_"))
+      this.files.get(id)?.scrubbed(code === "SCRUB_REPAIRED" ? null : String(data!["file"]));
     // Two servers that answer each other's answers run into the limit of the election port.
     const isStorm = String(data?.["reason"]).endsWith("messages within a second");
     const isComplaint = level === "error" || isStorm || message.startsWith("an event that its chart");

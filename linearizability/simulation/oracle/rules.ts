@@ -35,6 +35,7 @@ export const RULES = {
   SnapshotsRestore: "Each snapshot on a disk gives the reference tree, together with the logs.",
   SnapshotsAreTaken: "Without faults, a snapshot begins at least every snapCount txns.",
   PurgeKeepsEnough: "A purge keeps the newest snapshots with their logs, and nothing older.",
+  DamageIsMended: "The scrubber replaces a damaged file, and then finds all files whole.",
   MarksAreTrue: "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
   RestoreBeginsAnew: "A backup restores the committed tree, and old clients are told that their sessions are gone.",
   NoComplaint: "No server reports an error, ends by itself or fails an assertion, except as excuses.ts says.",
