@@ -206,7 +206,8 @@ export class WireClient {
     this.#session = { sessionId, passwd };
     this.#timeoutMs = timeOut;
     this.#failures = 0;
-    this.#flush();
+    if (this.#random.chance(0.04)) this.move(true);
+    else this.#flush();
   }
 
   #keepAlive(): void {

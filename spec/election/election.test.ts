@@ -380,6 +380,15 @@ test("a server that hears of a leader outside its configuration asks that leader
   expect(one.asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
 });
 
+test("a server whose voters have all become observers asks their leader", () => {
+  const { chart, look, asked } = election({ voters: [2] });
+  look();
+  asked();
+  const quorum = { voters: [4 as ServerId] };
+  chart.send({ type: "NOTIFICATION", from: 2 as ServerId, vote: vote(4), state: "OBSERVING", quorum });
+  expect(asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
+});
+
 test("a voter without weight wins against nobody", () => {
   const quorum = { voters: [1, 2] as ServerId[], groups: [[1, 2] as ServerId[]], weights: { 1: 1, 2: 0 } };
   expect(beats(quorum, vote(2, 9), vote(1))).toBe(false);

@@ -100,7 +100,8 @@ export class Handshake {
     const wrong =
       (session === null ? "the password is wrong" : null) ??
       (this.#found.hasEnded && !readOnly ? "the session has ended" : null) ??
-      (isOneTooMany ? "the server has maxClientCnxns connections" : null) ??
+      // A frozen server finds its sockets in any order.
+      (isOneTooMany && facts.quietSinceMs < this.arrivedMs ? "the server has maxClientCnxns connections" : null) ??
       (!config.standalone &&
       !config.localSessionsEnabled &&
       timeOut > (openedWithMs ?? timeOut) &&

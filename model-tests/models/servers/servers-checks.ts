@@ -1,4 +1,4 @@
-/** MC12: the bounds that are searched. s3 leads at first; A is at s1 unless stated. */
+/** MC12: scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is at s1 unless stated. */
 import type { Check } from "../../checker/check.ts";
 import {
   crash,
@@ -66,19 +66,8 @@ export const ANY_FAULT: ServersBounds = {
   ],
 };
 
-export const TWO_CRASHES: ServersBounds = {
-  name: "two crashes",
-  A: ONE_WRITE,
-  B: READS,
-  stages: [
-    { withinMs: 6, faults: [crash(3, SHORT_MS)] },
-    { withinMs: BUSY_MS, faults: [crash(1, 10), crash(2, 10), crash(2, 3000), reset("s1", "s2"), giveUp("A")] },
-  ],
-  goals: ["a kept connection's write is submitted again", "the next history answers a kept connection's write"],
-};
-
 /** s1 is left alone for longer than it may keep its client. */
-export const LEADERLESS: ServersBounds = {
+const LEADERLESS: ServersBounds = {
   name: "no quorum",
   A: ONE_WRITE,
   B: READS,
@@ -90,7 +79,7 @@ export const LEADERLESS: ServersBounds = {
 };
 
 /** s1 loses its leader and finds it again, while A's write is not committed. */
-export const SAME_EPOCH: ServersBounds = {
+const SAME_EPOCH: ServersBounds = {
   name: "same epoch",
   A: ONE_WRITE,
   B: READS,
@@ -101,21 +90,8 @@ export const SAME_EPOCH: ServersBounds = {
   goals: ["an unanswered write takes effect"],
 };
 
-/** Only s1 logs A's write, and the others may elect a leader without s1. */
-export const TRUNCATION: ServersBounds = {
-  name: "truncation",
-  A: ONE_WRITE,
-  B: READS,
-  stages: [
-    ...atOnce(stallDisk(3, 20), stallLink("s3", "s2", 20)),
-    { withinMs: 6, faults: [crash(3, 10)] },
-    { withinMs: BUSY_MS, faults: [freeze(1, SHORT_MS), stallLink("s1", "s2", SHORT_MS)] },
-  ],
-  goals: ["TRUNC"],
-};
-
 /** s1 misses writes, some of them its own client's. */
-export const SNAPSHOT: ServersBounds = {
+const SNAPSHOT: ServersBounds = {
   name: "snapshot",
   config: "commitLogCount=1",
   snapshots: true,
@@ -135,7 +111,7 @@ export const SNAPSHOT: ServersBounds = {
 };
 
 /** A's write is held up at its old server or behind it, while A goes on elsewhere. */
-export const LATE_WRITE: ServersBounds = {
+const LATE_WRITE: ServersBounds = {
   name: "late write",
   A: ONE_WRITE,
   B: READS,
@@ -151,7 +127,7 @@ export const LATE_WRITE: ServersBounds = {
 };
 
 /** A's write reaches its first server after that has applied the move, and found the connection idle. */
-export const IDLE_CONNECTION: ServersBounds = {
+const IDLE_CONNECTION: ServersBounds = {
   name: "idle connection",
   A: ONE_WRITE,
   B: READS,
@@ -160,7 +136,7 @@ export const IDLE_CONNECTION: ServersBounds = {
 };
 
 /** The suspicion chart with the election: the leader freezes, and a follower is slow at any point of what follows. */
-export const FROZEN_LEADER: ServersBounds = {
+const FROZEN_LEADER: ServersBounds = {
   name: "frozen leader",
   A: ONE_WRITE,
   B: READS,
@@ -176,7 +152,7 @@ export const FROZEN_LEADER: ServersBounds = {
 };
 
 /** One follower misses the leader, while something else is slow. */
-export const FALSE_ALARM: ServersBounds = {
+const FALSE_ALARM: ServersBounds = {
   name: "false alarm",
   A: ONE_WRITE,
   B: READS,
@@ -189,7 +165,7 @@ export const FALSE_ALARM: ServersBounds = {
 };
 
 /** The client is answered before its move is committed, while its old write is still under way. */
-export const EARLY_ANSWER: ServersBounds = {
+const EARLY_ANSWER: ServersBounds = {
   name: "early answer",
   A: ONE_WRITE,
   B: READS,
@@ -203,9 +179,9 @@ export const EARLY_ANSWER: ServersBounds = {
 };
 
 /** The holder of the lock is on the wrong side of a partition, while events keep coming. */
-const cutOff = (at: number): ServersBounds => ({
-  name: at === 3 ? "lock at the leader" : "lock at a follower",
-  A: { at, calls: [["follow /a"]] },
+const LOCK_AT_FOLLOWER: ServersBounds = {
+  name: "lock at a follower",
+  A: { at: 1, calls: [["follow /a"]] },
   B: { at: 2, calls: [], repeats: ["set /a", 500] },
   lastsMs: 1100,
   stages: [
@@ -214,27 +190,16 @@ const cutOff = (at: number): ServersBounds => ({
       faults: [
         partition(["A"], 6000),
         partition(["A"], 6000, "outgoing"),
-        partition(["A", `s${at}`], LONG_MS),
-        partition(["A", `s${at}`], 6000, "outgoing"),
-        partition(["A", `s${at}`], 6000, "noticed"),
+        partition(["A", "s1"], LONG_MS),
+        partition(["A", "s1"], 6000, "outgoing"),
+        partition(["A", "s1"], 6000, "noticed"),
       ],
     },
   ],
   goals: ["the lock passes to the other client"],
-});
-export const LOCK_AT_FOLLOWER = cutOff(1);
-export const LOCK_AT_LEADER = cutOff(3);
-
-/** The others have elected a new leader, and the old one does not know it. */
-export const DEPOSED: ServersBounds = {
-  name: "deposed leader",
-  A: { at: 3, calls: [["sync"]], repeats: ["sync", 150] },
-  B: { at: 2, calls: [["set /a"]], repeats: ["set /a", 100] },
-  stages: [{ withinMs: 4, faults: [partition(["A", "s3"], 1500, "noticed")] }],
-  goals: [],
 };
 
-export const TRANSFER: ServersBounds = {
+const TRANSFER: ServersBounds = {
   name: "transfer",
   A: { at: 3, calls: ONE_WRITE.calls },
   B: READS,
@@ -258,9 +223,8 @@ const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBoun
   ],
   goals: ["a reconfig is committed", "the next epoch completes a reconfig"],
 });
-export const SHRINK = reconfig("reconfig to one", [["remove s2"], ["remove s1"]]);
 const WITHOUT_LEADER = reconfig("reconfig without the leader", [["remove s3"]]);
-export const OTHER_ROLE = reconfig("reconfig of a role", [["demote s1"], ["promote s1"], ["demote s1"]]);
+const OTHER_ROLE = reconfig("reconfig of a role", [["demote s1"], ["promote s1"], ["demote s1"]]);
 
 /** The old configuration has no quorum without a server that becomes an observer. */
 const demotion = (name: string, call: Call, ...downMs: number[]): ServersBounds => ({
@@ -268,10 +232,10 @@ const demotion = (name: string, call: Call, ...downMs: number[]): ServersBounds 
   stages: [{ withinMs: BUSY_MS, faults: IDS.flatMap((id) => downMs.map((ms) => crash(id, ms))) }],
 });
 const FOLLOWERS_DEMOTED = demotion("reconfig demotes followers", "demote s1 and s2", 10);
-export const DEMOTED_WITHOUT_HEARTBEATS = withoutHeartbeats(FOLLOWERS_DEMOTED);
-export const LEADER_DEMOTED = demotion("reconfig demotes the leader", "demote s2 and s3", 10, SHORT_MS);
+const DEMOTED_WITHOUT_HEARTBEATS = withoutHeartbeats(FOLLOWERS_DEMOTED);
+const LEADER_DEMOTED = demotion("reconfig demotes the leader", "demote s2 and s3", 10, SHORT_MS);
 
-export const REMOVED_LEADER_TRANSFERS: ServersBounds = {
+const REMOVED_LEADER_TRANSFERS: ServersBounds = {
   ...WITHOUT_LEADER,
   name: "reconfig and transfer",
   stages: [{ withinMs: BUSY_MS, faults: [transfer(1), stop(3)] }],
@@ -279,7 +243,7 @@ export const REMOVED_LEADER_TRANSFERS: ServersBounds = {
 };
 
 /** A moves while the leader may propose nothing more, and its last server still has its write. */
-export const MOVE_AT_REMOVED_LEADER: ServersBounds = {
+const MOVE_AT_REMOVED_LEADER: ServersBounds = {
   ...WITHOUT_LEADER,
   name: "reconfig and move",
   A: { at: 1, calls: [["get /a"], ["get /a"], ["set /a"], ["get /a"], ["get /a"]] },
@@ -295,17 +259,8 @@ const NO_COMMITS = atOnce(stallDisk(2, SHORT_MS), stallDisk(3, SHORT_MS));
 /** A's first request has arrived at its server. */
 const A_LEAVES = { fromMs: 1, withinMs: 1, faults: [giveUp("A")] };
 
-/** A moves while its write waits for a quorum. */
-export const SLOW_MOVE: ServersBounds = {
-  name: "slow move",
-  A: ONE_WRITE,
-  B: IDLE,
-  stages: [...NO_COMMITS, { fromMs: 2, withinMs: 6, faults: [giveUp("A")] }],
-  goals: ["a client moves", "an unanswered write takes effect"],
-};
-
 /** A moves while the leader holds requests back for a transfer. */
-export const MOVE_IN_TRANSFER: ServersBounds = {
+const MOVE_IN_TRANSFER: ServersBounds = {
   name: "move during a transfer",
   A: ONE_WRITE,
   B: READS,
@@ -314,7 +269,7 @@ export const MOVE_IN_TRANSFER: ServersBounds = {
 };
 
 /** C asks for a session, which waits for a quorum. */
-export const NEW_SESSION: ServersBounds = {
+const NEW_SESSION: ServersBounds = {
   name: "new session",
   A: IDLE,
   B: IDLE,
@@ -323,20 +278,8 @@ export const NEW_SESSION: ServersBounds = {
   goals: [],
 };
 
-/** The second sync waits for a second round of pings, which takes longer than a commit. */
-export const SLOW_SYNC: ServersBounds = {
-  name: "slow sync",
-  A: { at: 3, calls: [["sync", "sync", "get /a", "set /a"]] },
-  B: { at: 1, calls: [["sync", "get /a", "set /a"]] },
-  stages: [
-    ...atOnce(stallLink("s2", "s3", 20)),
-    { withinMs: 6, faults: [stallLink("s1", "s3", 20), reset("s1", "s3"), crash(3, 10)] },
-  ],
-  goals: [],
-};
-
 /** s2 finds A's ConnectRequest, with a write behind it, when A has long gone on elsewhere. */
-export const LATE_CONNECTION: ServersBounds = {
+const LATE_CONNECTION: ServersBounds = {
   name: "late connection",
   A: EAGER,
   B: { at: 3, calls: [] },
@@ -349,7 +292,7 @@ export const LATE_CONNECTION: ServersBounds = {
 };
 
 /** A's session expires while s1 is frozen, and s1 hears A again before the end of the session is committed. */
-export const LATE_CONFIRMATION: ServersBounds = {
+const LATE_CONFIRMATION: ServersBounds = {
   name: "late confirmation",
   A: { at: 1, habit: "patient", calls: [] },
   B: IDLE,
@@ -362,7 +305,7 @@ export const LATE_CONFIRMATION: ServersBounds = {
 };
 
 /** s1 and its observer hear their clients, but not the leader. */
-export const CUT_OFF: ServersBounds = {
+const CUT_OFF: ServersBounds = {
   name: "server cut off",
   observer: "at s1",
   A: { at: 4, next: [3], calls: [] },
@@ -372,107 +315,10 @@ export const CUT_OFF: ServersBounds = {
   goals: ["a client moves"],
 };
 
-/** The confirmation of A's lease is slow, and A's later packets vanish while events keep coming. */
-export const SLOW_CONFIRMATION: ServersBounds = {
-  name: "slow confirmation",
-  A: { at: 1, calls: [["follow /a"]] },
-  B: { at: 2, calls: [], repeats: ["set /a", 350] },
-  lastsMs: 510,
-  stages: [
-    { fromMs: 400, withinMs: 500, faults: [stallLink("s3", "s1", 1000)] },
-    { withinMs: 2, faults: [partition(["A"], 6000, "outgoing")] },
-  ],
-  goals: ["the lock passes to the other client"],
-};
-
-/** The followers have sent many reports of sessions by then, which are PING packets too. */
-export const DEPOSED_LATER: ServersBounds = {
-  ...DEPOSED,
-  name: "deposed leader, later",
-  lastsMs: 3010,
-  stages: [{ ...DEPOSED.stages[0]!, fromMs: 3000, withinMs: 3004 }],
-};
-
-// ---- leases of a busy client
-// The leader expires sessions at its ticks, 946 ms after each full second of a script. It last hears of the client before
-// the first of them, so that rounding adds little to the timeout. In the end the client is cut off, and keeps its belief.
-
-const BUSY_READER = { at: 1, calls: [], repeats: ["get /a", 100] } as const;
-
-/** s1 hears A again while a confirmation is under way, and the next report never arrives. */
-export const HEARD_AFTER_REPORT: ServersBounds = {
-  name: "heard after the report",
-  A: { ...BUSY_READER, calls: [["follow /a"]] },
-  B: { at: 2, calls: [], repeats: ["set /a", 100] },
-  lastsMs: 1100,
-  stages: [
-    { fromMs: 401, withinMs: 401, faults: [stallLink("s3", "s1", 900)] },
-    { fromMs: 200, withinMs: 200, faults: [stallLink("s1", "s3", 6000)] },
-    { fromMs: 1700, withinMs: 1702, faults: [partition(["A"], 4000)] },
-  ],
-  goals: ["the lock passes to the other client"],
-};
-
-/** B has no ephemeral node, and goes on reading while its reports do not arrive. */
-export const READER_WITHOUT_LOCK: ServersBounds = {
-  name: "reader without a lock",
-  A: IDLE,
-  B: BUSY_READER,
-  lastsMs: 1100,
-  stages: [
-    { fromMs: 900, withinMs: 950, faults: [stallLink("s1", "s3", 6000)] },
-    { fromMs: 1100, withinMs: 1400, faults: [partition(["B"], 4000)] },
-  ],
-  goals: [],
-};
-
-/** The leader is deposed between two rounds of pings. C only provides points at that time. */
-export const DEPOSED_LEASE: ServersBounds = {
-  name: "lease of a deposed leader",
-  A: { ...BUSY_READER, at: 3 },
-  B: IDLE,
-  C: { ...IDLE, afterMs: 910 },
-  lastsMs: 1100,
-  stages: [
-    { fromMs: 910, withinMs: 920, faults: [partition(["A", "s3"], 6000, "noticed")] },
-    { fromMs: 1100, withinMs: 1400, faults: [partition(["A"], 4000)] },
-  ],
-  goals: ["the lock passes to the other client"],
-};
-
-/** A's move to s2 is committed late, and no later report of s2 arrives. */
-export const FIRST_LEASE: ServersBounds = {
-  name: "first lease",
-  A: BUSY_READER,
-  B: { at: 3, calls: [] },
-  lastsMs: 1100,
-  stages: [
-    { fromMs: 900, withinMs: 902, faults: [giveUp("A")] },
-    ...atOnce(stallDisk(1, 900), stallDisk(3, 900)),
-    { fromMs: 30, withinMs: 100, faults: [stallLink("s2", "s3", 6000)] },
-    { fromMs: 1400, withinMs: 1600, faults: [partition(["A"], 4000)] },
-  ],
-  goals: ["a client moves"],
-};
-
 // ---- observers
 
-const AT_OBSERVER: ServersBounds = {
-  name: "observer",
-  observer: "at s1",
-  A: { at: 4, calls: [["set /a", "sync"], ["set /a"]] },
-  B: { at: 1, calls: [["set /a"], ["sync"]] },
-  stages: [
-    {
-      withinMs: 12,
-      faults: [crash(1, 10), crash(3, 10), reset("s4", "s1"), stallLink("s1", "s4", SHORT_MS), giveUp("A")],
-    },
-  ],
-  goals: ["the observer learns from a follower", "the observer changes its master", "a client moves"],
-};
-
 /** s1 waits for the answers to its own sync and to its observer's, between which C has written. */
-export const OBSERVERS_SYNC: ServersBounds = {
+const OBSERVERS_SYNC: ServersBounds = {
   name: "sync of an observer",
   observer: "at s1",
   A: { at: 4, calls: [], repeats: ["sync", 100] },
@@ -484,7 +330,7 @@ export const OBSERVERS_SYNC: ServersBounds = {
 };
 
 /** A's write is held up while A moves between the observer and its master, which are one server to the leader. */
-export const LATE_AT_OBSERVER: ServersBounds = {
+const LATE_AT_OBSERVER: ServersBounds = {
   name: "late write of an observer",
   observer: "at s1",
   A: { ...ONE_WRITE, at: 4, next: [1, 2] },
@@ -496,7 +342,7 @@ export const LATE_AT_OBSERVER: ServersBounds = {
   goals: ["the observer learns from a follower", "a client moves"],
 };
 
-export const NEW_MASTER: ServersBounds = {
+const NEW_MASTER: ServersBounds = {
   name: "new master",
   observer: "leaving the leader",
   A: { at: 4, calls: [["set /a"], ["set /a", "sync"], ["set /a"]] },
@@ -514,7 +360,7 @@ const LOCAL_SESSIONS = "localSessionsEnabled=true";
 const UPGRADES = `${LOCAL_SESSIONS}\nlocalSessionsUpgradingEnabled=true`;
 
 /** B's session has no moves. B comes back while its write waits for a quorum. */
-export const LOCAL: ServersBounds = {
+const LOCAL: ServersBounds = {
   name: "local session",
   config: LOCAL_SESSIONS,
   A: IDLE,
@@ -524,7 +370,7 @@ export const LOCAL: ServersBounds = {
 };
 
 /** B's write waits at the observer's last master, while the observer goes on with another. */
-export const LOCAL_AT_OBSERVER: ServersBounds = {
+const LOCAL_AT_OBSERVER: ServersBounds = {
   name: "local session at an observer",
   config: UPGRADES,
   observer: "at s1",
@@ -539,7 +385,7 @@ export const LOCAL_AT_OBSERVER: ServersBounds = {
 };
 
 /** Two connections of B's session reach s1 in the wrong order. */
-export const LATE_LOCAL: ServersBounds = {
+const LATE_LOCAL: ServersBounds = {
   name: "late local connection",
   config: UPGRADES,
   A: { at: 3, calls: [] },
@@ -550,7 +396,7 @@ export const LATE_LOCAL: ServersBounds = {
 };
 
 /** s1 learns late of the upgrade of B's session, perhaps from a snapshot. */
-export const UPGRADE: ServersBounds = {
+const UPGRADE: ServersBounds = {
   name: "upgrade",
   config: `${UPGRADES}\ncommitLogCount=1`,
   snapshots: true,
@@ -569,7 +415,7 @@ const READ_ONLY_MODE = "readonlymode.enabled=true";
 const READER = { at: 1, next: [], calls: [["get /a", "delete /none", "sync"]] } as const;
 
 /** Only s1 logs A's write, and is then left alone, perhaps after it has begun to lead with that write. */
-export const READ_ONLY: ServersBounds = {
+const READ_ONLY: ServersBounds = {
   name: "read-only",
   config: READ_ONLY_MODE,
   A: { at: 1, calls: [["set /a"]] },
@@ -585,7 +431,7 @@ export const READ_ONLY: ServersBounds = {
 };
 
 /** The others go on writing. */
-export const READ_ONLY_MINORITY: ServersBounds = {
+const READ_ONLY_MINORITY: ServersBounds = {
   name: "read-only minority",
   config: READ_ONLY_MODE,
   A: ONE_WRITE,
@@ -599,7 +445,7 @@ export const READ_ONLY_MINORITY: ServersBounds = {
 // ---- Apache's leader, which confirms a session at once and records no move
 
 /** A comes back while its write waits for a quorum, and its next write has the same xid. */
-export const SAME_XID: ServersBounds = {
+const SAME_XID: ServersBounds = {
   name: "Apache, same xid",
   apacheEpoch: 1,
   A: { at: 1, next: [1, 1], habit: "renumbers", calls: TWO_WRITES },
@@ -608,14 +454,17 @@ export const SAME_XID: ServersBounds = {
   goals: ["an unanswered write takes effect"],
 };
 
-export const APACHE_MOVE: ServersBounds = {
-  ...SLOW_MOVE,
+/** A moves while its write waits for a quorum. */
+const APACHE_MOVE: ServersBounds = {
   name: "Apache, slow move",
   apacheEpoch: 1,
   A: { at: 1, calls: TWO_WRITES },
+  B: IDLE,
+  stages: [...NO_COMMITS, { fromMs: 2, withinMs: 6, faults: [giveUp("A")] }],
+  goals: ["a client moves", "an unanswered write takes effect"],
 };
 
-export const APACHE_LOCAL: ServersBounds = {
+const APACHE_LOCAL: ServersBounds = {
   ...LOCAL,
   name: "Apache, local session",
   apacheEpoch: 1,
@@ -623,7 +472,7 @@ export const APACHE_LOCAL: ServersBounds = {
 };
 
 /** A leaves the frozen s1, and cannot reach the next leader before s1 does. */
-export const AFTER_APACHE: ServersBounds = {
+const AFTER_APACHE: ServersBounds = {
   name: "Apache, next epoch",
   apacheEpoch: 1,
   A: ONE_WRITE,
@@ -638,7 +487,7 @@ export const AFTER_APACHE: ServersBounds = {
 };
 
 /** The same, but s1 sleeps through the whole epoch of Apache's leader. */
-export const MISSED_EPOCH: ServersBounds = {
+const MISSED_EPOCH: ServersBounds = {
   name: "Apache, missed epoch",
   apacheEpoch: 2,
   A: ONE_WRITE,
@@ -653,10 +502,10 @@ export const MISSED_EPOCH: ServersBounds = {
   goals: ["a client moves"],
 };
 
-export const APACHES_OBSERVER: ServersBounds = { ...LATE_AT_OBSERVER, name: "Apache, observer", apacheEpoch: 1 };
+const APACHES_OBSERVER: ServersBounds = { ...LATE_AT_OBSERVER, name: "Apache, observer", apacheEpoch: 1 };
 
 /** A moves from the master to its observer, and its write reaches the master afterwards. */
-export const APACHES_FOLLOWER: ServersBounds = {
+const APACHES_FOLLOWER: ServersBounds = {
   ...APACHES_OBSERVER,
   name: "Apache, move to an observer",
   A: { ...ONE_WRITE, next: [4, 2] },
@@ -664,7 +513,7 @@ export const APACHES_FOLLOWER: ServersBounds = {
 };
 
 /** The frozen observer wakes up among Apache's servers, and A has moved to its master. */
-export const APACHE_MASTER: ServersBounds = {
+const APACHE_MASTER: ServersBounds = {
   ...LATE_AT_OBSERVER,
   name: "Apache, master",
   apacheEpoch: 2,
@@ -676,46 +525,29 @@ export const APACHE_MASTER: ServersBounds = {
   ],
 };
 
-export function serversBoundsText({ stages }: ServersBounds): string {
+function serversBoundsText({ stages }: ServersBounds): string {
   return stages.map(({ faults }) => [...new Set(faults.map(({ kind }) => kind))].join("|")).join(", then ");
 }
 
 export const SERVERS_CHECKS: readonly Check[] = [
   ANY_FAULT,
-  TWO_CRASHES,
   LEADERLESS,
   SAME_EPOCH,
-  TRUNCATION,
   SNAPSHOT,
   LATE_WRITE,
   LOCK_AT_FOLLOWER,
-  LOCK_AT_LEADER,
-  DEPOSED,
   TRANSFER,
-  SHRINK,
-  WITHOUT_LEADER,
   OTHER_ROLE,
-  FOLLOWERS_DEMOTED,
   DEMOTED_WITHOUT_HEARTBEATS,
   LEADER_DEMOTED,
   REMOVED_LEADER_TRANSFERS,
   MOVE_AT_REMOVED_LEADER,
-  SLOW_MOVE,
   MOVE_IN_TRANSFER,
   NEW_SESSION,
-  SLOW_SYNC,
   LATE_CONNECTION,
   LATE_CONFIRMATION,
   CUT_OFF,
-  SLOW_CONFIRMATION,
-  DEPOSED_LATER,
-  HEARD_AFTER_REPORT,
-  READER_WITHOUT_LOCK,
-  DEPOSED_LEASE,
-  FIRST_LEASE,
-  AT_OBSERVER,
   OBSERVERS_SYNC,
-  LATE_AT_OBSERVER,
   NEW_MASTER,
   LOCAL,
   LOCAL_AT_OBSERVER,
