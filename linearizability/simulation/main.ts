@@ -1,6 +1,6 @@
 /** `npm run simulate`: runs whole ensembles with clients and faults in virtual time, and shrinks what fails. */
 import { randomInt } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
 import { setFlagsFromString } from "node:v8";
@@ -60,6 +60,7 @@ async function main(options: Options): Promise<number> {
     if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
     return search(options);
   }
+  if (file !== undefined && !existsSync(file)) throw new UsageError(`There is no file ${file}.`);
   const schedule = file === undefined ? scheduleOf(seed!, options) : readJsonFile(Schedule, file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});

@@ -122,7 +122,7 @@ export const Schedule = S.Struct({
 });
 export type Schedule = typeof Schedule.Type;
 
-/** A few lines for the ensemble, and one for each step. */
+/** A few lines for the ensemble, and one for each step. Clients are named by their hosts, from g2 on. */
 export function describeSchedule(schedule: Schedule): string[] {
   const { voters, observers, clients, mix, tickTimeMs, syncLimitTicks, sessionMs, lasting } = schedule;
   const listed = (title: string, items: readonly string[]) =>
@@ -134,7 +134,7 @@ export function describeSchedule(schedule: Schedule): string[] {
     ...listed("Workloads", schedule.workloads),
     ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs, endsAt }) => {
       const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${typeof until === "string" ? "" : " turns"}`}`;
-      return `  after ${wait}: ${act} (client ${client % clients}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`;
+      return `  after ${wait}: ${act} (g${2 + (client % clients)}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`;
     }),
     ...listed("Then", [...(lasting === null ? [] : [`${lasting} stays on a minority`]), ...schedule.endings]),
   ];

@@ -1,5 +1,5 @@
 /** Bugs that can be planted in the source, one per line of the files in `mutants/`. */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import * as S from "effect/Schema";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
@@ -30,13 +30,14 @@ export const GROUPS = readdirSync(FOLDER).map((name) => name.replace(".jsonl", "
 /** `source`: the name of a group, or a file with a JSON array or JSON lines. */
 export function mutantsOf(source: string): readonly SourceMutant[] {
   const file = GROUPS.includes(source) ? `${FOLDER}/${source}.jsonl` : source;
-  if (file.endsWith(".json")) return readJsonFile(S.Array(SourceMutant), file);
-  if (!file.endsWith(".jsonl")) throw new UsageError(`${source} is no JSON file, and none of ${GROUPS.join(", ")}.`);
+  if (!existsSync(file)) throw new UsageError(`${source} is no file, and none of ${GROUPS.join(", ")}.`);
+  if (!file.endsWith(".jsonl")) return readJsonFile(S.Array(SourceMutant), file);
   return [...readLines(file)].map((line, at) => decodeJson(SourceMutant, line, file, at + 1));
 }
 
 /** The file with the bug. @throws UsageError if the code has changed, so that the mutant no longer fits */
 export function mutatedSource({ name, file, before, after }: SourceMutant): string {
+  if (!existsSync(inCheckout(file))) throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
   const parts = readFileSync(inCheckout(file), "utf8").split(before);
   if (parts.length !== 2) throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
   return parts.join(after);

@@ -2,6 +2,7 @@
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { transformSync } from "rolldown/utils";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -27,7 +28,8 @@ export function compiled(file: string, source: string): string {
     tsconfig: false,
     typescript: { rewriteImportExtensions: true },
   });
-  if (errors.length > 0) throw new UsageError(`A mutant of ${file} is no TypeScript: ${errors[0]!.message}`);
+  if (errors.length > 0)
+    throw new UsageError(`A mutant of ${file} is no TypeScript: ${stripVTControlCharacters(errors[0]!.message)}`);
   return code;
 }
 

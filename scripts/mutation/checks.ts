@@ -21,7 +21,8 @@ async function output(cwd: string, main: string, options: readonly string[], env
     reject: false,
     env: { ...env, ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1" },
   });
-  if (exitCode === 2) throw new Error(all);
+  // Node ends its report of an uncaught error with its version.
+  if ((exitCode !== 0 && exitCode !== 1) || /^Node\.js v\d/m.test(all)) throw new Error(all);
   return all;
 }
 

@@ -14,7 +14,7 @@ const command = commandLine(
   Exit code: 0 all were killed, 1 one has survived, 2 wrong usage.`,
 )
   .argument("[sources...]", `files, or our groups: ${GROUPS.join(", ")}`, ["rules"])
-  .option("--only <pattern>", "only the mutants whose names or checks match")
+  .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option("--check <names...>", 'runs these instead: simulate, faults, "test FILE NAME", or a search of check:model')
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
@@ -25,10 +25,10 @@ const command = commandLine(
   .option("--unguided", "lets it draw every run anew")
   .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism());
 
-await runTool(command, async (sources, { only = "", check: checks, seconds, from, unguided, jobs }) => {
+await runTool(command, async (sources, { only = [""], check: checks, seconds, from, unguided, jobs }) => {
   const mutants = sources
     .flatMap(mutantsOf)
-    .filter(({ name, check = "simulate" }) => [name, check].some((it) => it.match(only)));
+    .filter(({ name, check = "simulate" }) => only.some((text) => name.includes(text) || check.includes(text)));
   if (mutants.length === 0) throw new UsageError("There is no such mutant.");
   for (const mutant of mutants) compiled(mutant.file, mutatedSource(mutant));
   process.once("SIGINT", () => process.exit(130));

@@ -29,7 +29,7 @@ const command = commandLine(
   .option("--size <n>", "number of mutants in a new sample", integer(1), 300)
   .option("--simulated <n>", "number of simulated runs among the checks", integer(0), 600)
   .option("--slowest <s>", "leave out the checks that take longer", atLeast(1), 90)
-  .option("--only <pattern>", "only the checks whose names match; they begin with simulator, paths, search or tests")
+  .option("--only <kinds...>", "only these checks: simulator, paths, search, tests")
   .option("--no-system", "leave out the tests with processes")
   .option("--processes <n>", "number of checks at the same time", integer(1), availableParallelism());
 type Options = OptionsOf<typeof command>;
@@ -48,7 +48,7 @@ const Progress = S.Struct({
 });
 type Progress = typeof Progress.Type;
 
-async function main({ seed, size, simulated, slowest, only = "", system, processes }: Options): Promise<number> {
+async function main({ seed, size, simulated, slowest, only = [""], system, processes }: Options): Promise<number> {
   const folder = resolve(`runs/mutation-${seed}`);
   const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
   if (!existsSync(file)) {
@@ -70,7 +70,9 @@ async function main({ seed, size, simulated, slowest, only = "", system, process
     tests.toSorted((a, b) => isPicture(a) - isPicture(b)).map((test) => `tests ${test}`),
   ];
   for (const stage of stages) {
-    const queue = stage.filter((check) => check.match(only) && !(check in progress.checks)).values();
+    const queue = stage
+      .filter((check) => only.some((kind) => check.startsWith(kind)) && !(check in progress.checks))
+      .values();
     const work = async (): Promise<void> => {
       const runner = new GeneratedRunner(copy, simulated);
       runner.atLoad = (await runner.run({ check: null, active: [] }, slowest * 1000)).reached;

@@ -118,7 +118,7 @@ const agrees = (
 ): boolean =>
   isQuorum(context.quorum, (id) => {
     const ballot = ballots[id];
-    return ballot !== undefined && same(ballot.vote);
+    return ballot !== undefined && ballot.state !== "OBSERVING" && same(ballot.vote);
   });
 
 export const candidateHasQuorum = (context: ElectionContext): boolean =>

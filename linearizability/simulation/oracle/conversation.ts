@@ -20,6 +20,8 @@ interface DueEvent extends Change {
   readonly zxid: number;
   /** Whether it depends on a login, whose answer does not say between which txns it took effect. */
   readonly isOptional: boolean;
+  /** When its server was found to have applied the txn. */
+  readonly sinceMs: number;
 }
 
 export class Conversation {
@@ -111,6 +113,16 @@ export class Conversation {
       : { what: () => describeCall(call), sinceMs: Math.max(call.arrivedMs, this.#answeredMs) };
   }
 
+  /** The oldest event that the server owes to a client which waits for nothing else, and whose lease can be renewed. */
+  owedEvent(): DueEvent | undefined {
+    const { facts, ledger, process } = this.place;
+    const applied = ledger.at(process.database.lastProcessedZxid);
+    const isActive = facts.clock.nowMs - this.#heardMs < this.handshake.timeoutMs / 4;
+    if (!isActive || !applied?.isCommitted || this.awaited !== null || this.mayBeClosed) return undefined;
+    this.advance(applied);
+    return this.#due.find(({ isOptional }) => !isOptional);
+  }
+
   toString(): string {
     return `connection ${this.place.connection} to s${this.place.server}`;
   }
@@ -122,9 +134,14 @@ export class Conversation {
       at = at.next!;
       for (const change of at.changes)
         if (this.watches.fire(change) && may(answered, "read", change.acl!))
-          this.#due.push({ ...change, zxid: at.zxid, isOptional: !may(seen, "read", change.acl!) });
+          this.#due.push({
+            ...change,
+            zxid: at.zxid,
+            sinceMs: this.place.facts.clock.nowMs,
+            isOptional: !may(seen, "read", change.acl!),
+          });
     }
-    this.#seen = to;
+    if (to.zxid >= (this.#seen?.zxid ?? 0)) this.#seen = to;
     this.#callers.seen = answered;
   }
 

@@ -17,7 +17,7 @@ export class Deadlines {
     this.#answerMs = answerMs;
   }
 
-  check(conversations: Iterable<Conversation>): void {
+  check(conversations: readonly Conversation[]): void {
     const { verdict, config, clock, quietSinceMs, drift } = this.#facts;
     const { tree } = this.#ledger.committed;
     const waitedMs = (sinceMs: number) => Math.floor(clock.nowMs - Math.max(sinceMs, quietSinceMs));
@@ -29,6 +29,14 @@ export class Deadlines {
           isInTime(awaited.sinceMs, 0),
           () => `${awaited.what()} has waited for ${waitedMs(awaited.sinceMs)} ms`,
         );
+    for (const conversation of conversations) {
+      const event = conversation.owedEvent();
+      verdict.require(
+        "EventNotLate",
+        event === undefined || waitedMs(event.sinceMs) <= this.#answerMs / 5,
+        () => `${conversation} has waited ${waitedMs(event!.sinceMs)} ms for ${event!.kind} ${event!.path}`,
+      );
+    }
     for (const [id, timeoutMs] of tree.sessions) {
       const session = this.#facts.session(id);
       // A server reports its clients every half tick, a deadline is rounded up to a tick, and checked every half tick.

@@ -1,4 +1,7 @@
-/** All that the simulator lets pass although a rule forbids it. An excuse holds for one server, and for a limited time. */
+/**
+ * The errors that the simulator lets pass. An excuse holds for one server, and for a limited time.
+ * docs/evidence/simulator.md lists where the rules themselves allow more than one outcome.
+ */
 import type { Verdict } from "./rules.ts";
 
 /** What has happened to a server. */

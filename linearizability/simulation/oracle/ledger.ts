@@ -1,6 +1,7 @@
 /** Judges each txn when it is proposed, and keeps the reference tree after it. Judges the order when it is committed. */
 import { may } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -118,7 +119,11 @@ export class Ledger {
       );
     }
     if (cxid === MOVE_CXID) session.movedAt = zxid;
-    if (errorsOf(body).includes(ErrorCode.SESSIONMOVED)) return;
+    if (errorsOf(body).includes(ErrorCode.SESSIONMOVED)) {
+      // A newer connection that waits with the same xid is closed.
+      if (cxid !== MOVE_CXID) session.newest.connection = 0;
+      return;
+    }
     if (calls.length === 1 && changes.length > 0) this.#checkOrder(session, calls[0]!, zxid);
     for (const call of calls) call.zxid ??= zxid;
   }
@@ -220,26 +225,27 @@ export class Ledger {
     const { tree } = previous;
     const { sessionId: session, zxid, time, body } = txn;
     const errors = errorsOf(body);
+    const ofSession = (isEphemeral: boolean) => this.#sessionError(call, txn, previous, proposer, isEphemeral);
+    if (body.type === OpCode.error && ofSession(false) === ErrorCode.SESSIONMOVED) return refused(tree, body.err);
     // A txn may be longer than its request, and no longer than twice jute.maxbuffer.
     const isTooLong = errors[0] === ErrorCode.MARSHALLINGERROR && call.bytes > config.juteMaxBuffer / 2;
     if (request === null || (isTooLong && request.type === OpCode.multi))
       return refused(tree, ErrorCode.MARSHALLINGERROR);
-    const ofSession = (isEphemeral: boolean) => this.#sessionError(call, txn, previous, proposer, isEphemeral);
-    if (request.type === OpCode.closeSession) {
-      if (body.type === OpCode.closeSession) return this.#close(txn, tree);
-      const moved = refused(tree, ErrorCode.SESSIONMOVED);
-      return ofSession(false) === moved.answer ? moved : { ...moved, body: request };
-    }
+    if (request.type === OpCode.closeSession)
+      return body.type === OpCode.closeSession ? this.#close(txn, tree) : { ...refused(tree, 0), body: request };
     if (request.type === OpCode.reconfig) {
       if (ofSession(false) !== 0) return refused(tree, ofSession(false));
       if (!config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
-      // Whether the new members are ready is for the leader to say.
-      if (body.type !== OpCode.reconfig) return refused(tree, errors[0] ?? 0);
-      if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) return refused(tree, ErrorCode.NOAUTH);
       const changed = `${request.joiningServers},${request.leavingServers}`
         .split(",")
         .map((it) => Number(/\d+/.exec(it)));
       const voters = [...this.voters.filter((id) => !changed.includes(id)), ...votersIn(request.joiningServers ?? "")];
+      const possible: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
+      if (voters.length < 2) possible.push(ErrorCode.BADARGUMENTS);
+      if (request.curConfigId !== -1) possible.push(ErrorCode.BADVERSION);
+      if (possible.includes(errors[0]!)) return refused(tree, errors[0]!);
+      if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) return refused(tree, ErrorCode.NOAUTH);
+      if (body.type !== OpCode.reconfig) return { ...refused(tree, 0), body: { type: OpCode.reconfig } };
       const isAsked = votersIn(String(body.data)).sort().join() === voters.sort().join();
       return {
         ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
@@ -251,6 +257,11 @@ export class Ledger {
       ...circumstances,
       refusal: (_, isEphemeral) => ofSession(isEphemeral),
     });
+    // The scheme `auth` stands for all logins, which can make a txn too long.
+    if (errors.includes(ErrorCode.INVALIDACL) && aclBytes(exact.body) > config.juteMaxBuffer / 2) {
+      const refusal = (at: number) => (errors[at] === ErrorCode.INVALIDACL ? errors[at] : 0);
+      return expectedWrite(tree, request, { ...circumstances, refusal });
+    }
     if (proposer.appliedZxid >= previous.quota.uncountedAt || difference(body, exact.body) === null) return exact;
     excuses.note(proposer.id, "quota under way");
     if (!config.enforceQuota || !excuses.covers(proposer.id, "QUOTAEXCEEDED")) return exact;
@@ -289,6 +300,9 @@ export class Ledger {
 /** The error of a txn, or of each op of a multi. */
 export const errorsOf = (body: Txn["body"]): number[] =>
   (body.type === OpCode.multi ? body.txns : [body]).map((it) => (it.type === OpCode.error ? it.err : 0));
+
+const aclBytes = ({ acl = [], txns = [] }: { acl?: readonly Acl[]; txns?: readonly object[] }): number =>
+  [...acl.map(({ scheme, id }) => 12 + scheme.length + id.length), ...txns.map(aclBytes)].reduce((a, b) => a + b, 0);
 
 const votersIn = (members: string): number[] =>
   Array.from(members.matchAll(/server\.(\d+)=[^,\n]*participant/g), ([, id]) => Number(id));

@@ -26,6 +26,7 @@ export const RULES = {
   RemovalNotEarly: "A leader removes only empty containers that were used, and empty nodes whose time to live is over.",
   RemovalNotLate: "Without faults, such a node is removed at the next check.",
   AnswerNotLate: "Without faults, every request is answered promptly.",
+  EventNotLate: "Without faults, an event is sent as soon as its txn is applied.",
   NoLossWithoutFault: "Without faults, a server closes a connection only for a reason that its client has given.",
   Calm: "Without faults, no voter stops serving.",
   LeaderlessServerLetsGo: "A voter that knows that it has no leader keeps its clients for a second at most.",

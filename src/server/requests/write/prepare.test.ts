@@ -246,6 +246,16 @@ test("only the owner of a session can write for it, or close it", () => {
   expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
 });
 
+test("an empty or invalid write from another server is refused as moved, too", () => {
+  const { server, client } = stage();
+  const invalid = op.create("/x", { flags: 99 });
+  for (const request of [op.multi([]), invalid, op.multi([invalid]), op.plain(OpCode.setData, "/cut")]) {
+    const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: 9 as ServerId };
+    server.submit({ ...from, op: request[0], body: recordOf(request) });
+    expect(last(server).body).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
+  }
+});
+
 // go-zookeeper asks for containers by the opcode of plain nodes.
 test("the container flag creates a container, whatever the opcode", () => {
   const server = new StandaloneServer();

@@ -124,6 +124,9 @@ export class Prepare {
       if (!(error instanceof JuteError)) throw error;
       body = ErrorCode.MARSHALLINGERROR;
     }
+    // A new connection may wait with the same xid, and would take any other result for that of its own write.
+    if (request.cxid > 0 && mayLackSessionCheck(body) && this.#check(request) === ErrorCode.SESSIONMOVED)
+      body = ErrorCode.SESSIONMOVED;
     const writer = this.#writer;
     let txn = this.#encode(request, zxid, timeMs, body);
     if (request.op === OpCode.multi) {
@@ -359,4 +362,12 @@ function oneOfEachParentFirst(paths: readonly string[]): string[] {
     return parents.size > before;
   });
   return first.concat(others);
+}
+
+/** Some errors are found before the session is checked, and an empty multi checks nothing. */
+function mayLackSessionCheck(body: TxnBody | ErrorCode): boolean {
+  if (typeof body === "number") return true;
+  if (body.type !== OpCode.multi) return false;
+  const [first] = body.txns;
+  return first === undefined || (first.type === OpCode.error && first.err !== ErrorCode.SESSIONMOVED);
 }
