@@ -117,9 +117,27 @@ export class Endings {
     }
   }
 
+  /** Restarts a leader that a server cannot join, if there is an excuse for that. */
+  #makeWay(): false {
+    const { servers, oracle } = this.#cluster;
+    const leader = servers.find((it) => it.healthy && this.#cluster.role(it) === "leading");
+    if (leader === undefined || oracle.config.suspectAfterMs > 0) return false;
+    const epoch = leader.process.server!.member.peer.context.newEpoch;
+    const peers = servers.map(({ process }) => process.server?.member.peer.context);
+    const at = peers.findIndex((peer) => peer?.leader === leader.id && peer.acceptedEpoch > epoch);
+    if (at < 0) return false;
+    oracle.excuses.note(at + 1, "later epoch without heartbeats");
+    if (oracle.excuses.covers(at + 1, "left out")) {
+      this.#cluster.disturb()();
+      void leader.kill();
+      leader.start();
+    }
+    return false;
+  }
+
   async #await(condition: () => boolean, otherwise: string): Promise<void> {
     const cluster = this.#cluster;
-    const holds = await cluster.until(condition, this.#withinMs);
+    const holds = await cluster.until(() => condition() || this.#makeWay(), this.#withinMs);
     cluster.oracle.verdict.require(
       "Progress",
       holds,

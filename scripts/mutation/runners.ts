@@ -84,7 +84,7 @@ export async function runTest(copy: string, file: string, active: readonly strin
   writeFileSync(reachedFile, "");
   const test = execaNode(VITEST, ["run", "--bail=1", "--experimental.fsModuleCache", join(copy, file)], {
     ...{ cwd: copy, stdio: "ignore", reject: false, detached: true, timeout: Math.ceil(withinMs) },
-    env: { [ACTIVE_MUTANTS]: active.join(), [REACHED_FILE]: reachedFile, TMPDIR: folder },
+    env: { [ACTIVE_MUTANTS]: active.join(), [REACHED_FILE]: reachedFile, TMPDIR: folder, ZOETROPE_SKIP_BUILD: "1" },
   });
   const { failed, durationMs } = await test;
   // A mutant can keep the test's workers and servers in a loop. They are in its process group.

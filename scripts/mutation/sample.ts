@@ -6,6 +6,7 @@ import * as S from "effect/Schema";
 import { execa } from "execa";
 import { Random } from "../../src/testing/random.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { compiled } from "./checkout-copy.ts";
 
 const MUTATED = /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
 /** These parts of `spec` belong to the checks, and no server runs them. */
@@ -47,8 +48,12 @@ export async function buildSample(seed: number, size: number, copy: string) {
       .map((file) => ({ ...file, mutate: drawn.filter((it) => it.fileName === file.name).map((it) => it.location) }))
       .filter(({ mutate }) => mutate.length > 0),
   );
-  for (const { name, content } of files) writeFileSync(join(copy, name), withSwitches(name, content));
-  await execa(process.execPath, ["bin/build.js"], { cwd: copy });
+  cpSync(inCheckout("build"), join(copy, "build"), { recursive: true });
+  for (const { name, content } of files) {
+    const source = withSwitches(name, content);
+    writeFileSync(join(copy, name), source);
+    writeFileSync(join(copy, "build", name.replace(/ts$/, "js")), compiled(name, source));
+  }
 
   const keyOf = ({ fileName, location, replacement }: Drawn) => JSON.stringify([fileName, location, replacement]);
   const ids = new Map(mutants.map((mutant) => [keyOf(mutant), mutant.id]));

@@ -5,7 +5,14 @@
 import type { Verdict } from "./rules.ts";
 
 /** What has happened to a server. */
-export type Cause = "EIO" | "ENOSPC" | "slow disk" | "damage" | "fault in the ensemble" | "quota under way";
+export type Cause =
+  | "EIO"
+  | "ENOSPC"
+  | "slow disk"
+  | "damage"
+  | "fault in the ensemble"
+  | "quota under way"
+  | "later epoch without heartbeats";
 
 /** `code`: of a report, an exit or an answer. It passes while the cause lasts, and for `afterMs` more. */
 export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; readonly afterMs: number }[] = [
@@ -23,6 +30,8 @@ export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; r
   { code: "unreadable files", cause: "damage", afterMs: 0 },
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },
+  // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run then restarts the leader.
+  { code: "left out", cause: "later epoch without heartbeats", afterMs: 0 },
   // As in Apache, a leader judges by a new limit only when it has applied it, and the writes that were under way by then.
   { code: "QUOTAEXCEEDED", cause: "quota under way", afterMs: 0 },
 ];
