@@ -84,6 +84,7 @@ const LAYERS = {
       "src/client/system",
       "src/cli/(four-letter-query|start/free-ports).ts",
       "model-tests",
+      "src/testing/host/wire.ts",
     ],
   },
   // The same workloads, nemeses and checker with servers in this process.

@@ -11,7 +11,7 @@ export type StateOf<M extends AnyStateMachine> = Paths<ValueOf<M>>;
 export type LeavesOf<M extends AnyStateMachine> = StateOf<M> | `${string},${string}` | "";
 
 /** The last part of any path, by which a sibling names its target: "broadcast". */
-export type KeyOf<M extends AnyStateMachine> = LastPart<StateOf<M>>;
+type KeyOf<M extends AnyStateMachine> = LastPart<StateOf<M>>;
 
 type LastPart<Path> = Path extends `${string}.${infer Rest}` ? LastPart<Rest> : Path;
 

@@ -11,7 +11,7 @@ import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import type { WireClient } from "./wire-client.ts";
 
-export interface Scene {
+interface Scene {
   readonly cluster: SimulatedCluster;
   readonly requests: RequestSource;
   readonly clients: readonly WireClient[];

@@ -17,6 +17,9 @@ export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
 /** Snapshots take many turns, as those of large trees do, so that they contain parts of later txns. */
 export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
 
+/** The servers begin shortly before an epoch whose number has other digits. */
+export const OLD_ENSEMBLE = "an old ensemble";
+
 /** The share of the runs that have each feature, and its lines of zoo.cfg. */
 export const FEATURES: Readonly<Record<string, readonly [share: number, ...settings: string[]]>> = {
   "frequent snapshots": [0.3, "snapCount=30"],
@@ -49,6 +52,7 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   "unused containers go": [0.3, "znode.container.maxNeverUsedIntervalMs=60"],
   "hard quotas": [0.7, "enforceQuota=true"],
   "no ACLs": [0.05, "skipACL=yes"],
+  [OLD_ENSEMBLE]: [0.2],
 };
 
 /** What may follow when all servers serve again, in this order. */
@@ -56,7 +60,7 @@ export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] 
 
 export const ACT_NAMES: readonly string[] = [...Object.keys(ACTS), ...NEMESES.map(({ name }) => name)];
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(({ name }) => name);
-export const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
+const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
 /** The states of the peer chart between an election and the broadcast. */
 export const PHASES = STATES.flatMap(

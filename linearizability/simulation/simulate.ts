@@ -2,6 +2,7 @@
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
+import { makeZxid } from "../../spec/vocabulary.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -9,6 +10,7 @@ import { checkHistory } from "../checker/check-history.ts";
 import { logOf } from "../checker/self-test/txns.ts";
 import { causesFirst } from "../checker/violation.ts";
 import { serverLogOf } from "../checker/witness/server-log.ts";
+import { seedDataDir } from "../cluster/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../cluster/super-user.ts";
 import { historyOf } from "../history/read-history.ts";
 import { NEMESES } from "../nemeses/index.ts";
@@ -24,7 +26,15 @@ import { Disaster } from "./disaster.ts";
 import { Endings, whoWaits } from "./endings.ts";
 import type { Failure } from "./oracle/rules.ts";
 import { RequestSource } from "./requests.ts";
-import { CUES, FEATURES, FUZZY_SNAPSHOTS, PREFERS_SNAPSHOTS, type Schedule, type Step } from "./schedule.ts";
+import {
+  CUES,
+  FEATURES,
+  FUZZY_SNAPSHOTS,
+  OLD_ENSEMBLE,
+  PREFERS_SNAPSHOTS,
+  type Schedule,
+  type Step,
+} from "./schedule.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -135,14 +145,18 @@ class Simulation {
 
   async #run(): Promise<void> {
     const cluster = this.#cluster;
-    const { seed, endings, acts, beginsCold, sessionMs } = this.#schedule;
+    const { seed, endings, acts, features, beginsCold, sessionMs } = this.#schedule;
+    const isOld = features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
+    const first = makeZxid(Random.of(seed, OLD_ENSEMBLE).pick([8, 14, 18, 98, 254, 65_534]), 1);
+    for (const { files } of isOld ? cluster.servers : []) seedDataDir(files, first);
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
     for (const server of cluster.servers) server.start();
     if (!beginsCold) await this.#endings.recovery();
     // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has lost its history.
     const canRestore =
       cluster.voters.length > 1 &&
-      !this.#schedule.features.includes("sessions that stay local") &&
+      !isOld &&
+      !features.includes("sessions that stay local") &&
       !acts.includes("other roles") &&
       !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
     const disaster =

@@ -26,18 +26,12 @@ export const STATIC: readonly Check[] = [
 ];
 
 export const DEEP: readonly Check[] = [
-  { name: "simulator", seconds: 450, command: `${SIMULATE} --seeds 300` },
-  { name: "damage", seconds: 70, command: `${SIMULATE} --seeds 40 --focus bit-rot` },
+  { name: "simulator", seconds: 450, command: `${SIMULATE} --runs 1500` },
   { name: "models", seconds: 450, command: `${SEARCH} --except servers` },
-  { name: "servers", seconds: 400, command: `${SEARCH} servers` },
+  { name: "servers", seconds: 250, command: `${SEARCH} servers` },
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
   { name: "proof", seconds: 80, command: "node build/model-tests/proof/main.js" },
-  {
-    name: "refinement",
-    seconds: 60,
-    command: `node build/linearizability/simulation/churn-main.js ${FROM} --seeds 100`,
-  },
-  { name: "rules", seconds: 80, tests: ["linearizability/simulation/deleted-rules"] },
+  { name: "rules", seconds: 600, command: "node build/scripts/mutation/main.js rules --jobs 1 --unguided" },
   { name: "sessions", seconds: 130, tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"] },
   { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
   { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },

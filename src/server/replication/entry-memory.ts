@@ -5,10 +5,9 @@
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { unpooledCopy } from "../../common/io/slab.ts";
+import { threshold } from "../../common/threshold.ts";
 
-const SLAB_BYTES = 64 * 1024;
-/** Longer entries have their own memory, since they would waste the rest of too many slabs. */
-const MAX_ENTRY_BYTES = SLAB_BYTES / 8;
+const SLAB_BYTES = threshold("entry slab", 64 * 1024, 1000);
 /** 4 MB in total. */
 const SLABS_KEPT = 64;
 
@@ -30,7 +29,8 @@ export class EntryMemory {
   /** Returns a copy of `entry` that is valid until `forget` reaches its zxid. */
   keep(zxid: Zxid, entry: Buffer): Buffer {
     const size = entry.length;
-    if (size > MAX_ENTRY_BYTES) return unpooledCopy(entry);
+    // Longer entries have their own memory, since they would waste the rest of too many slabs.
+    if (size * 8 > SLAB_BYTES.value) return unpooledCopy(entry);
     if (this.#memory.length - this.#used < size) this.#next();
     const at = this.#used;
     this.#memory.set(entry, at);
@@ -69,7 +69,7 @@ export class EntryMemory {
 
   #next(): void {
     if (this.#memory.length > 0) this.#full.push({ memory: this.#memory, last: this.#last });
-    this.#memory = this.#free.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES);
+    this.#memory = this.#free.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES.value);
     this.#used = 0;
   }
 }
