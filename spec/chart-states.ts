@@ -10,11 +10,6 @@ export type StateOf<M extends AnyStateMachine> = Paths<ValueOf<M>>;
 /** The active leaf; those of parallel states in document order, joined by commas; "" before the chart starts. */
 export type LeavesOf<M extends AnyStateMachine> = StateOf<M> | `${string},${string}` | "";
 
-/** The last part of any path, by which a sibling names its target: "broadcast". */
-type KeyOf<M extends AnyStateMachine> = LastPart<StateOf<M>>;
-
-type LastPart<Path> = Path extends `${string}.${infer Rest}` ? LastPart<Rest> : Path;
-
 export type TagOf<M extends AnyStateMachine> = TagsFrom<M>;
 
 type ValueOf<M extends AnyStateMachine> = ReturnType<M["getInitialSnapshot"]>["value"];

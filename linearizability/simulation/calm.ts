@@ -24,6 +24,7 @@ async function simulated(scenario: Scenario, seed: number, ...settings: string[]
     traced: undefined,
   });
   cluster.disturb();
+  cluster.oracle.hasReferenceTree = scenario.nodes === undefined;
   cluster.disks.slow = async (server: SimulatedMachine, ms) => server.slowSyncs(ms);
   for (const server of cluster.servers) server.start();
   const measurement = measure(cluster, scenario, seed, FAULT_MS);

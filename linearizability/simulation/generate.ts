@@ -174,7 +174,7 @@ export function mutated(schedule: Schedule, { step, waitMs, server }: Moment, ra
 }
 
 /** An episode concerns one client. Most begin when the last one is over, because faults on top of faults meet no requests. */
-function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number, random: Random): Step[] {
+function stepsOf({ acts, longestMs, networkMs, diskMs, workloads }: Schedule, count: number, random: Random): Step[] {
   const rounded = (ms: number) => Math.round(ms * 100) / 100;
   const recovers = random.pick([0.3, 0.9, 0.9]);
   // Most can go wrong between a history and its currentEpoch.
@@ -203,7 +203,8 @@ function stepsOf({ acts, longestMs, networkMs, diskMs }: Schedule, count: number
         turns: longestMs / 2,
         later: longestMs,
         phase: 2 * longestMs,
-        recovery: 6 * longestMs,
+        // A workload is never idle.
+        recovery: workloads.length > 0 ? longestMs / 2 : 6 * longestMs,
       }[pace];
       steps.push({
         waitMs: rounded(waitMs * (pace === "recovery" ? 1 : random.next())),

@@ -56,6 +56,8 @@ export class Oracle implements Facts {
   readonly files = new Map<number, Files>();
   quietSinceMs = Number.POSITIVE_INFINITY;
   drift = 0;
+  /** The reference tree is copied for each txn. Runs with a large tree do without it, and judge only refinement and complaints. */
+  hasReferenceTree = true;
   readonly #deadlines: Deadlines;
   readonly #sessions = new Map<SessionId, Session>();
   readonly #watched = new Map<number, Watched>();
@@ -105,11 +107,12 @@ export class Oracle implements Facts {
   /** To be called for each new process. */
   started(id: number, server: Server, disk: FakeDisk): void {
     if (this.#isStopped) return;
+    if (!this.config.standalone) this.refinement.watch(server, disk);
+    if (!this.hasReferenceTree) return;
     const watched: Watched = { server, conversations: new Set(), mode: null, epoch: 0, lostLeaderMs: null };
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
     this.files.set(id, files);
-    if (!this.config.standalone) this.refinement.watch(server, disk);
     files.watch(server);
     before(server.storage, "append", (zxid, entry) => {
       // A standalone server uses the zxids again that a crash has lost.

@@ -460,7 +460,7 @@ export class Life implements Surroundings {
   }
 
   #role(leader: number): string {
-    if (leader === this.self) return "LEADING";
+    if (leader === this.self && (this.peer.matches("leading") || this.peer.matches("looking"))) return "LEADING";
     return isVoter(this.quorum, this.self) ? "FOLLOWING" : "OBSERVING";
   }
 }
