@@ -10,7 +10,7 @@ import { compiled } from "./checkout-copy.ts";
 
 const MUTATED = /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
 /** These parts of `spec` belong to the checks, and no server runs them. */
-const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|charts\.ts|event-sources\.ts)/;
+const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|proof\/|charts\.ts|event-sources\.ts)/;
 
 export const Mutant = S.Struct({
   id: S.String,

@@ -256,7 +256,7 @@ export class Requests implements Executor {
 
   #write(connection: ClientConnection, request: PendingRequest): void {
     if (connection.handshake.isSuperseded) return this.#connections.end(connection);
-    if (connection.handshake.mayBeAbandoned) {
+    if (connection.handshake.mayBeAbandoned || connection.handshake.isOvertaken) {
       // A client that is still there learns the present zxid from the answer, so its next connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
       return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);

@@ -96,6 +96,8 @@ export class Handshake {
    * connection before they arrived.
    */
   mayBeAbandoned = false;
+  /** Whether a newer socket has asked for its session first. Then none of its writes is taken. */
+  isOvertaken = false;
   /** Whether its session has moved on to another connection. It may still read, but not write. */
   isSuperseded = false;
   /** Monotonic time in ms until which its requests have waited for its move. */

@@ -24,6 +24,7 @@ const TLS_HANDSHAKE = 0x1603;
 
 /** If a move takes longer, its client is answered before the commit. */
 const SLOW_MOVE_MS = 100;
+const PRUNE_AFTER = 1000;
 const slowMoveTimer = ({ socket }: ClientConnection): string => `client.${socket}:move`;
 
 export interface OpeningsOptions extends ServingOptions {
@@ -47,6 +48,9 @@ export class SessionOpening {
   readonly #movedAt = new Map<SessionId, Zxid>();
   /** Number of unanswered calls of `Upstream.revalidate` for each session. */
   readonly #asked = new Map<SessionId, number>();
+  /** The last accepted socket that has asked for each session. It matters as long as an older one may still ask. */
+  readonly #newestSockets = new Map<SessionId, number>();
+  #pruneAtSize = PRUNE_AFTER;
   #upstream: Upstream | null = null;
   #sessionIds: SessionIds | null = null;
   /** Whether a new client waits for the next role, if there is none. */
@@ -244,14 +248,27 @@ export class SessionOpening {
     // A session has only one connection: the latest one of its client.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
+    connection.handshake.isOvertaken = this.#noteSocket(sessionId, connection.socket) > connection.socket;
     // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests right behind it.
-    connection.handshake.mayBeAbandoned =
-      lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen) || connection.socket < (previous?.socket ?? 0);
+    connection.handshake.mayBeAbandoned = lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
     if (!awaitsSession[connection.state]) return;
     const check = () => this.#checkSession(connection);
     this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
+  }
+
+  /** Returns the session's newest socket. */
+  #noteSocket(sessionId: SessionId, socket: number): number {
+    const sockets = this.#newestSockets;
+    const newest = Math.max(socket, sockets.get(sessionId) ?? 0);
+    if (sockets.set(sessionId, newest).size < this.#pruneAtSize) return newest;
+    let oldestUnread = Number.POSITIVE_INFINITY;
+    for (const other of this.#connections.all.values())
+      if (awaitsFirstFrame[other.state]) oldestUnread = Math.min(oldestUnread, other.socket);
+    for (const [id, known] of sockets) if (known < oldestUnread) sockets.delete(id);
+    this.#pruneAtSize = 2 * sockets.size + PRUNE_AFTER;
+    return newest;
   }
 
   /** A client that is not answered in time tries the next server, where its move would take as long again. */

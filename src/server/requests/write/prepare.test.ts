@@ -56,6 +56,10 @@ test("the digest is right if a leader's first write is outside it", () => {
   const digests = [true, false].map((immediate) => {
     const server = new StandaloneServer();
     const client = server.connect();
+    // An earlier leadership has left the digest of a txn that was never committed.
+    const lost = { sessionId: client.sessionId, cxid: 9, authInfo: [], owner: server.serverId, op: OpCode.create };
+    server.prepare.prepare({ ...lost, body: recordOf(op.create("/lost")) }, (server.zxid + 1) as Zxid, 0);
+    server.prepare.reset();
     server.immediate = immediate;
     client.ask(...op.setData("/zookeeper/quota", "x"));
     client.ask(...op.create("/x"));
