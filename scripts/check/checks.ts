@@ -26,7 +26,7 @@ export const STATIC: readonly Check[] = [
 ];
 
 export const DEEP: readonly Check[] = [
-  { name: "simulator", seconds: 450, command: `${SIMULATE} --runs 1200` },
+  { name: "simulator", seconds: 300, command: `${SIMULATE} --runs 1200` },
   { name: "models", seconds: 450, command: `${SEARCH} --except servers` },
   { name: "servers", seconds: 250, command: `${SEARCH} servers` },
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
