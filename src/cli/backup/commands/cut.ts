@@ -31,7 +31,7 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
   await using open = openDirectory(dirs);
   const { directory } = open;
   const config = settingsOf(where, dirs);
-  if (options.after === undefined) return show(directory, config, where);
+  if (options.after === undefined) return await show(directory, config, where);
   if (!/^0x[0-9a-f]+$/i.test(options.after))
     throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
   const after = Number(options.after) as Zxid;
