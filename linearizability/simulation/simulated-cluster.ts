@@ -215,6 +215,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   async probe({ id }: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<void> {
+    if (port !== "client") this.oracle.excuses.note(id, "stranger", forMs);
     const stream = this.network.connect(`s${id}:${PORTS[port]}`, {
       host: "unknown",
       connected: () => stream.write(bytes),

@@ -10,6 +10,7 @@ export type Cause =
   | "ENOSPC"
   | "slow disk"
   | "damage"
+  | "stranger"
   | "fault in the ensemble"
   | "quota under way"
   | "later epoch without heartbeats";
@@ -28,6 +29,8 @@ export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; r
   { code: "SCRUB_FOUND_DAMAGE", cause: "damage", afterMs: 0 },
   { code: "ENOENT", cause: "damage", afterMs: 0 },
   { code: "unreadable files", cause: "damage", afterMs: 0 },
+  // A frozen server reads what a stranger has sent to its ports when it wakes.
+  { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },
   // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run then restarts the leader.

@@ -26,6 +26,9 @@ import { Verdict } from "./rules.ts";
 
 /** So long after a fault, a server may still act on what it has noticed. */
 const AFTERMATH_MS = 1200;
+/** This includes two servers that answer each other's answers, because they run into the limit of the election port. */
+const UNREADABLE = /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
+const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
   readonly voters: readonly number[];
@@ -164,13 +167,18 @@ export class Oracle implements Facts {
   }
 
   reported(id: number, { level, message, data }: Report): void {
-    const code = String(data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]);
+    const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
+    const code = String(
+      isUnreadable ? "unreadable message" : (data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]),
+    );
     if (code === "PURGE" && !this.#isStopped) this.files.get(id)!.purges(data!["files"] as string[]);
     if (code.startsWith("SCRUB_"))
       this.files.get(id)?.scrubbed(code === "SCRUB_REPAIRED" ? null : String(data!["file"]));
-    // Two servers that answer each other's answers run into the limit of the election port.
-    const isStorm = String(data?.["reason"]).endsWith("messages within a second");
-    const isComplaint = level === "error" || isStorm || message.startsWith("an event that its chart");
+    // The first election has an aftermath too: for a beat, an observer knows only the heartbeats from before it.
+    const isSettled = this.#isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
+    const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
+    const isComplaint =
+      level === "error" || isUnreadable || isNeedless || message.startsWith("an event that its chart");
     if (this.quietSinceMs > this.clock.nowMs) this.excuses.note(id, "fault in the ensemble");
     this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
       const version = this.ledger.at(Number(data?.["zxid"]));

@@ -39,7 +39,8 @@ export const RULES = {
   DamageIsMended: "The scrubber replaces a damaged file, and then finds all files whole.",
   MarksAreTrue: "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
   RestoreBeginsAnew: "A backup restores the committed tree, and old clients are told that their sessions are gone.",
-  NoComplaint: "No server reports an error, ends by itself or fails an assertion, except as excuses.ts says.",
+  NoComplaint:
+    "No server reports an error or an unreadable message, warns without a fault, ends by itself or fails an assertion.",
 } as const;
 export type Rule = keyof typeof RULES;
 
