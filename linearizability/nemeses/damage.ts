@@ -211,6 +211,9 @@ const erasedLogEnd: Damage = (files, random) => {
   const starts: number[] = [];
   while (scanner.next() && scanner.zxid <= committed) starts.push(scanner.recordAt);
   if (starts.length === 0) return null;
+  // A snapshot that reaches the mark hides the loss of later txns from every server.
+  const inSnapshot = Number.parseInt(namesOf(files, "snapshot.").at(-1)?.split(".")[1] ?? "0", 16);
+  if (inSnapshot >= committed && scanner.zxid > committed) return null;
   // A power failure must not take that knowledge away before the server has seen the damage.
   files.write(COMMIT_MARK_FILE, files.read(COMMIT_MARK_FILE));
   const from = random.pick(starts.slice(-3)) + random.pick([0, 5, 30]);

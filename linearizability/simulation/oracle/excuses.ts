@@ -27,6 +27,7 @@ export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; r
   // Damage lasts until the server has repaired itself. A file may vanish while the server uses it.
   { code: "DAMAGED", cause: "damage", afterMs: 0 },
   { code: "SCRUB_FOUND_DAMAGE", cause: "damage", afterMs: 0 },
+  { code: "SCRUB_REPAIRED", cause: "damage", afterMs: 0 },
   { code: "ENOENT", cause: "damage", afterMs: 0 },
   { code: "unreadable files", cause: "damage", afterMs: 0 },
   // A frozen server reads what a stranger has sent to its ports when it wakes.

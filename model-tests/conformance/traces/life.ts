@@ -51,6 +51,8 @@ export class Life implements Surroundings {
   #n = 1;
   file: string;
   line: number;
+  /** The vote with which new election connections begin. */
+  #greeting: Vote | null = null;
 
   constructor(header: TraceHeader, file: string, line: number, coverage: ReplayCoverage, crossing: CrossServerCheck) {
     this.#header = header;
@@ -275,9 +277,10 @@ export class Life implements Surroundings {
   }
 
   #effects(name: string, chart: ChartReplay): void {
-    if (name === "election" && chart.state === "settled.established") {
-      // New election connections begin with this notification.
-      const { leader, zxid, electionEpoch, peerEpoch } = chart.context["proposal"] as Vote;
+    if (name === "election")
+      this.#greeting = chart.state === "settled.established" ? (chart.context["proposal"] as Vote) : null;
+    if ((name === "election" || name === "peer") && this.#greeting !== null) {
+      const { leader, zxid, electionEpoch, peerEpoch } = this.#greeting;
       this.crossing.voteSent(this.self, "any", [this.#role(leader), leader, zxid, electionEpoch, peerEpoch].join(" "));
     }
     const sid = chart.context["sid"] ?? -1;
