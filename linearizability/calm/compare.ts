@@ -7,6 +7,7 @@ import { Cluster } from "../cluster/cluster.ts";
 import { straceLacks } from "../cluster/disk/strace.ts";
 import { apacheClassPath, apacheVersion } from "../cluster/installed.ts";
 import type { ServerKind } from "../cluster/launch.ts";
+import { systemOf } from "../cluster/system.ts";
 import { type Measurement, measure, needless, USUAL_LIMITS } from "./measure.ts";
 import type { Scenario } from "./scenarios.ts";
 
@@ -75,7 +76,10 @@ async function attempt(plan: ComparisonPlan, scenario: Scenario, kind: ServerKin
   const events = { started: nothing, ended: nothing, role: nothing };
   const cluster = await Cluster.start({
     ...plan,
-    kind,
+    system: systemOf({
+      peer: kind,
+      ...(kind === "zoetrope" && plan.serverBuild !== null && { serverBuild: plan.serverBuild }),
+    }),
     directory,
     settings: USUAL_LIMITS,
     events,

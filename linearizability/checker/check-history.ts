@@ -3,6 +3,7 @@
  * so that an error in one is revealed by the other.
  */
 import type { History } from "../history/history.ts";
+import { Op, Outcome } from "../history/operations.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
 import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
 import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
@@ -10,8 +11,8 @@ import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witn
 export type Result = "valid" | "violation" | "unknown";
 
 export interface CheckOptions extends WitnessOptions {
-  /** Runs only one of the algorithms; used by minimisation, which checks many histories. */
-  readonly only?: "witness" | "search";
+  /** Runs only one of the algorithms. If answers have no zxids, that is always the search. */
+  readonly only?: "witness" | "search" | undefined;
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
   /** Reports progress, since large histories take minutes. */
@@ -33,9 +34,10 @@ export interface Verdict {
   readonly took: { readonly witness: number; readonly search: number };
 }
 
-/** Does not check floors and vacuity; see `floors.ts`. */
+/** Does not check floors and vacuity; see `figures.ts`. */
 export function checkHistory(history: History, options: CheckOptions): Verdict {
-  const { logs, only, budgets = BUDGETS, progress = () => {} } = options;
+  const { logs, budgets = BUDGETS, progress = () => {} } = options;
+  const only = hasZxids(history) ? options.only : "search";
   const started = performance.now();
   const witness = only === "search" ? null : checkByWitness(history, options);
   const witnessed = performance.now();
@@ -44,8 +46,13 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   const rounds = (witness?.violations.length ?? 0) > 0 ? budgets.slice(0, 1) : budgets;
   const search = only === "witness" ? null : checkBySearch(history, rounds, progress);
   const searched = performance.now();
-  const violations = [...(witness?.violations ?? []), ...(search?.violations ?? [])];
+  // Only the witness can tell whether the leader of a stale sync had been replaced.
+  const knowsSync = witness?.violations.some(({ rule }) => rule === "7 sync");
+  const ofSearch = (search?.violations ?? []).filter(({ property }) => !(knowsSync && property === "C8 sync"));
+  const violations = [...(witness?.violations ?? []), ...ofSearch];
   const doubts = [...(witness?.doubts ?? []), ...(search?.doubts ?? [])];
+  for (const why of witness === null ? search!.skipped.slice(0, 3) : [])
+    doubts.push({ reason: "not judged", summary: `Without zxids, some znodes cannot be judged: ${why}.` });
   // Without complete logs, the witness cannot decide some cases and leaves them to the search.
   const disagree =
     logs !== null &&
@@ -65,6 +72,14 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     search,
     took: { witness: witnessed - started, search: searched - witnessed },
   };
+}
+
+/** Most client libraries do not show the zxid of an answer. */
+function hasZxids({ operations: { count, outcome, zxid, op } }: History): boolean {
+  // A read of an empty tree has the zxid 0, and so may the close of a session.
+  for (let i = 0; i < count; i++)
+    if (outcome[i] === Outcome.ok && zxid[i]! < (op[i]! < Op.closeSession ? 1 : 0)) return false;
+  return true;
 }
 
 /** A violation counts whatever the doubts, unless the record of the run is incomplete. */

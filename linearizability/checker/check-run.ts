@@ -8,8 +8,9 @@ import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
-import { doubtsOf, type Figures, figuresOf } from "./floors.ts";
+import { doubtsOf, type Figures, figuresOf } from "./figures.ts";
 import { checkTracesOf, findingsOf, type TraceCheck } from "./other-evidence.ts";
+import { isDocumented } from "./promises.ts";
 import type { Doubt } from "./violation.ts";
 import { causesFirst } from "./violation.ts";
 import { readServerLogs, type ServerLog } from "./witness/server-log.ts";
@@ -33,6 +34,8 @@ export interface Judgement extends Verdict {
 export interface RunOptions {
   readonly box?: RunManifest["box"];
   readonly traces?: boolean;
+  /** false: the zxids in answers are ignored, and so are the logs. */
+  readonly zxids?: boolean;
   /** Reports progress. */
   readonly progress?: (text: string) => void;
 }
@@ -50,17 +53,23 @@ export function checkRun({ folder, historyFile, manifest }: RunFolder, options: 
     `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ${Math.round(read)} ms`,
   );
   const checked =
-    broken?.reason === "lines missing" ? NOT_CHECKED : checkHistory(history, { ...manifest, logs, progress });
+    broken?.reason === "lines missing"
+      ? NOT_CHECKED
+      : checkHistory(history, { ...manifest, logs, progress, only: options.zxids === false ? "search" : undefined });
   const figures = figuresOf(history, manifest);
   const traces = folder === null || !withTraces || broken !== null ? null : checkTracesOf(folder, manifest, history);
-  const beside = [...(traces?.violations ?? []), ...(folder === null ? [] : findingsOf(folder))];
-  const violations = causesFirst([...checked.violations, ...beside]);
+  const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
+  const beside = [...(traces?.violations ?? []), ...ofRun.violations];
+  const found = causesFirst([...checked.violations, ...beside]);
+  const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
+  const violations = [...new Set([...binding, ...found])];
   // All other doubts would result from the missing part.
-  const doubts = broken === null ? [...doubtsOf(history, manifest, figures), ...checked.doubts] : [broken];
+  const doubts =
+    broken === null ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts] : [broken];
   const disagreement = doubts.some(({ reason }) => reason === "disagreement") && beside.length === 0;
   return {
     ...checked,
-    verdict: disagreement ? "unknown" : resultOf(violations, doubts),
+    verdict: disagreement ? "unknown" : resultOf(binding, doubts),
     violations,
     doubts,
     manifest,

@@ -39,7 +39,7 @@ export function describeRequest(operations: Operations, i: number): string {
 
 /** The result: `→ "5" v3`, `→ BADVERSION`, `→ ?`. */
 export function describeAnswer(operations: Operations, i: number): string {
-  if (operations.outcome[i] === Outcome.info) return "→ ?";
+  if (operations.outcome[i] === Outcome.info) return `→ ?${operations.err[i] && ` (${operations.err[i]})`}`;
   if (operations.outcome[i] === Outcome.fail) return `→ ${operations.err[i]}`;
   const stat = operations.statOf(i);
   const version = stat === null ? "" : ` v${stat.version}`;

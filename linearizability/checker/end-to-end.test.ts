@@ -16,6 +16,7 @@ import { Database } from "../../src/server/tree/database.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { InteractiveProgram } from "../cluster/interactive-program.ts";
 import { zoetrope, zoetropeConversation } from "../cluster/launch.ts";
+import { systemOf } from "../cluster/system.ts";
 import { HISTORY_FILE, type Line } from "../history/format.ts";
 import { openRun, serverPath } from "../history/run-folder.ts";
 import { run } from "../run/run.ts";
@@ -33,8 +34,7 @@ const PLAN: RunPlan = {
   ...planRun({
     seed: 7,
     load: 0.5,
-    kind: "zoetrope",
-    serverBuild: null,
+    system: systemOf({}),
     servers: 3,
     seconds: 9,
     workloads: ["register", "watch"],
@@ -130,7 +130,7 @@ describe("a run of real processes, its leader killed", () => {
   test("is valid, with logs and without, and its traces follow the charts", () => {
     const { status, stdout } = command(original);
     expect(stdout).toContain("verdict: valid");
-    expect(stdout).toMatch(/A and B +agree: both accept/);
+    expect(stdout).toMatch(/replay .*: valid.*\n +search .*: valid/);
     expect(stdout).toMatch(/traces +accepted/);
     expect(status).toBe(0);
     const blind = judge(original, "black");
@@ -187,7 +187,7 @@ describe("a run of real processes, its leader killed", () => {
       writeFileSync(join(serverPath(path, server), "snapshot.0"), "");
     }
     const { status, stdout } = command("--no-traces", path);
-    expect(stdout).toContain("VIOLATION C5 durability: lost write");
+    expect(stdout).toContain("VIOLATION durability: lost write");
     expect(status).toBe(1);
   });
 
@@ -250,7 +250,7 @@ describe("a run of real processes, its leader killed", () => {
     const calm = linesIn(original).filter(({ kind }) => kind !== "server");
     writeLines(path, calm);
     const judged = judge(path);
-    expect([judged.verdict, judged.doubts.map(({ reason }) => reason)]).toEqual(["unknown", ["vacuous"]]);
+    expect([judged.verdict, judged.doubts.map(({ reason }) => reason)]).toEqual(["unknown", ["too little happened"]]);
   });
 });
 

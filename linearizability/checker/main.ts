@@ -1,45 +1,50 @@
 /** `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems. */
 
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { Option } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { FileFormatError, OperatingError } from "../../src/common/errors.ts";
-import { newestRun, openRun, reportPath } from "../history/run-folder.ts";
+import { newestRuns, openRun, reportPath, runsUnder } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
 import { writeReport } from "../report/index.ts";
 import type { Result } from "./check-history.ts";
 import { checkRun, EXIT_CODES, type Judgement } from "./check-run.ts";
-import { checkForeign, type Foreign } from "./foreign/check-foreign.ts";
+import { checkForeign } from "./foreign/check-foreign.ts";
+import { parseEdn } from "./foreign/edn.ts";
+import { ForeignError, isScalar, type Scalar } from "./foreign/events.ts";
+import { formatOf, type ModelName } from "./foreign/read-events.ts";
 import { labelledLine, linesOf } from "./print.ts";
 import { measureSpeed } from "./speed.ts";
 
 const PATIENCE_S = 5;
 const FAULTS = fileURLToPath(new URL("../run/main.js", import.meta.url));
 
-const DEFAULT_FORMATS = { register: "jepsen", kv: "edn" } as const;
-
 const command = commandLine(
   "npm run check:linearizability --",
-  `Checks runs of npm run faults: the given ones, or the newest in runs/. If there is no run, it starts a smoke run first.
+  `Checks runs of npm run faults: the given ones, or all that its latest call has made. If there is no run, it starts a smoke run first.
 
-  Exit code: 0 valid, 1 violation, 2 unknown: no answer, vacuous, cut off, A and B disagree, or the harness failed.`,
+  Exit code: 0 valid, 1 violation, 2 unknown: the input is not understood or incomplete, too little happened, or the search is too long.`,
 )
-  .argument("[runs...]", "run folders, or only history files (implies --black-box)")
-  .option("--under <dir>", "directory in which the newest run is searched", "runs")
+  .argument("[runs...]", "run folders, folders of those, or history files (docs/history-format.md)")
+  .option("--under <dir>", "directory in which the newest runs are searched", "runs")
   .option("--black-box", "use only what clients saw, not the servers' logs")
+  .option("--no-zxids", "judge only values, for servers that number their txns otherwise than ZooKeeper")
   .option("--no-traces", "do not check the servers' traces")
-  .option("--speed", "measure the speed: a million operations for algorithm A, 50,000 on 250 keys for B")
+  .option("--speed", "measure the speed: a million operations for the replay, 50,000 on 250 keys for the search")
   .optionsGroup("Histories of other systems; each file is checked by search:")
-  .addOption(new Option("--model <name>", "what the operations act on").choices(["register", "kv"]))
+  .addOption(
+    new Option("--model <name>", "register: :read, :write, :cas; kv: :get, :put, :append").choices(["register", "kv"]),
+  )
   .addOption(
     new Option(
       "--format <name>",
-      'jepsen, the default for register: lines like "3 :invoke :cas [1 2]", ended by :ok, :fail or :info; ' +
-        "edn, the default for kv: maps with :process, :type, :f (:get, :put, :append), :key, :value",
+      'jepsen: lines like "3 :invoke :cas [1 2]", ended by :ok, :fail or :info; ' +
+        "edn: maps with :process, :type, :f, :value and perhaps :key (default: as the file begins)",
     ).choices(["jepsen", "edn"]),
-  );
+  )
+  .option("--initial <value>", "the first value of each register, in EDN (default: nil)", scalarIn);
 
 type Options = OptionsOf<typeof command>;
 
@@ -48,25 +53,40 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
   if (options.speed) return measureSpeed(print);
-  if (model !== undefined)
-    return worst(paths, (file) => foreign(file, { model, format: format ?? DEFAULT_FORMATS[model] }));
-  const runs = paths.length > 0 ? paths : [newestRun(under) ?? smokeRun(under)];
-  return worst(runs, async (path) => (path === null ? "unknown" : one(path, options)));
+  if (model !== "register" && options.initial !== undefined) throw new UsageError("--initial needs --model register.");
+  if (model !== undefined) return worst(paths, (file) => foreign(file, model, options));
+  if (paths.length === 0 && runsUnder(under).length === 0) smokeRun(under);
+  const runs =
+    paths.length === 0
+      ? newestRuns(under)
+      : paths.flatMap((path) => (runsUnder(path).length > 0 ? runsUnder(path) : path));
+  return worst(runs, (path) => one(path, options));
 }
 
-async function one(path: string, { blackBox, traces }: Options): Promise<Result> {
+function scalarIn(text: string): readonly [Scalar] {
+  const values = /^[^[\](){}"]*$|^"[^"]*"$/.test(text) ? parseEdn(text) : [];
+  if (values.length === 1 && isScalar(values[0])) return [values[0]];
+  throw new InvalidArgumentError("It must be nil, an integer, a string in quotes, a keyword or a boolean.");
+}
+
+async function one(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
   print(path);
   try {
     const run = openRun(path);
     if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
-    const judgement = checkRun(run, { traces, progress: progressOf(), ...(blackBox ? { box: "black" } : {}) });
+    const judgement = checkRun(run, {
+      traces,
+      zxids,
+      progress: progressOf(),
+      ...(blackBox || !zxids ? { box: "black" } : {}),
+    });
     const lines = linesOf(judgement);
     print(lines.slice(0, -1).join("\n"));
     print(`report: ${await report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`);
     print(lines.at(-1)!);
     return judgement.verdict;
   } catch (error) {
-    return harness(error);
+    return unreadable(error);
   }
 }
 
@@ -88,13 +108,17 @@ async function report(judgement: Judgement, folder: string): Promise<string> {
   }
 }
 
-async function foreign(file: string, kind: Foreign): Promise<Result> {
+async function foreign(file: string, model: ModelName, { format, initial }: Options): Promise<Result> {
   const started = performance.now();
   try {
-    const { broken, ...judged } = checkForeign(readFileSync(file, "utf8"), kind.model, kind.format);
+    if (!statSync(file, { throwIfNoEntry: false })?.isFile())
+      throw new UsageError(`${file} is no file. Expected was a history, such as Jepsen's history.edn.`);
+    const text = readFileSync(file, "utf8");
+    const kind = { model, format: format ?? formatOf(text) };
+    const { broken, ...judged } = checkForeign(text, model, kind.format, initial?.[0]);
     const { verdict, operations, partitions, why } = judged;
     const took = (performance.now() - started).toFixed(0);
-    print(`${file}: ${verdict} (${kind.model}, ${operations} operations, ${partitions} keys, ${took} ms)`);
+    print(`${file}: ${verdict} (linearizability, ${model}, ${operations} operations, ${partitions} keys, ${took} ms)`);
     if (broken === null) {
       for (const line of why) print(`  ${line}`);
       return verdict;
@@ -105,7 +129,7 @@ async function foreign(file: string, kind: Foreign): Promise<Result> {
     return verdict;
   } catch (error) {
     print(file);
-    return harness(error);
+    return unreadable(error);
   }
 }
 
@@ -117,27 +141,33 @@ async function foreignReport(...[file, kind, verdict]: Parameters<typeof writeFo
   }
 }
 
-/** Returns null if the run failed. */
-function smokeRun(under: string): string | null {
+function smokeRun(under: string): void {
   print(`There is no run under ${under}: making one, npm run faults -- --tier smoke.`);
   execaSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], { stdio: "inherit", reject: false });
-  const run = newestRun(under);
-  if (run === null) print("No run came of it.");
-  return run;
+  if (runsUnder(under).length === 0) throw new UsageError("No run came of it.");
 }
 
 /** A missing or unreadable history is not evidence; other errors are faults of the checker. */
-function harness(error: unknown): Result {
-  const isBadInput = error instanceof OperatingError || error instanceof FileFormatError;
+function unreadable(error: unknown): Result {
+  const isBadInput =
+    error instanceof OperatingError ||
+    error instanceof FileFormatError ||
+    error instanceof ForeignError ||
+    error instanceof UsageError;
   if (!isBadInput && !(error instanceof Error && "syscall" in error)) throw error;
-  print(`DOUBT harness: ${error.message}\nverdict: unknown, harness`);
+  print(`${error.message}\nverdict: unknown, input not understood`);
   return "unknown";
 }
 
 /** Judges one after the other, and returns the exit code. */
-async function worst<T>(inputs: readonly T[], judge: (input: T) => Promise<Result>): Promise<number> {
+async function worst(inputs: readonly string[], judge: (input: string) => Promise<Result>): Promise<number> {
   const results: Result[] = [];
   for (const input of inputs) results.push(await judge(input));
+  if (inputs.length > 1) {
+    print("");
+    for (const [at, result] of results.entries()) if (result !== "valid") print(`${result}: ${inputs[at]}`);
+    print(`${results.filter((it) => it === "valid").length} of ${inputs.length} histories are valid.`);
+  }
   if (results.includes("violation")) return EXIT_CODES.violation;
   return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;
 }

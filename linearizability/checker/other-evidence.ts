@@ -8,7 +8,7 @@ import type { RunManifest } from "../history/format.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { serverPath } from "../history/run-folder.ts";
-import type { Violation } from "./violation.ts";
+import type { Doubt, Violation } from "./violation.ts";
 
 export interface TraceCheck {
   readonly result: "accepted" | "refused" | "not judged";
@@ -31,7 +31,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   if (damage !== undefined) return notJudged(`${damage.nemesis} changed the files of a server behind its back`);
   const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
   const took = performance.now() - started;
-  const counts = `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ${verdict.lives} lives`;
+  const counts = `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ${verdict.lives} starts`;
   if (verdict.violation === null) return { result: "accepted", summary: counts, violations: [], took };
   const { file, line, found, expected, rule } = verdict.violation;
   const violation: Violation = {
@@ -52,21 +52,22 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
  * Sentences written by `npm run faults`: a server ended by itself or did not come back, or clients did not get an
  * answer.
  */
-export function findingsOf(folder: string): Violation[] {
+export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
   const file = join(folder, SUMMARY_FILE);
-  if (!existsSync(file)) return [];
-  const { findings } = readJsonFile(RunSummary, file);
-  return (findings ?? []).map((summary) => {
-    return {
-      property: "C7 servers catch up",
-      rule: "the run",
-      anomaly: "no fault explains it",
-      summary,
-      ops: [],
-      line: -1,
-      zxid: -1,
-    };
-  });
+  const { findings = [], mishaps = [] } = existsSync(file) ? readJsonFile(RunSummary, file) : {};
+  const kind = {
+    property: "C7 servers catch up",
+    rule: "the run",
+    anomaly: "no fault explains it",
+    ops: [],
+    line: -1,
+    zxid: -1,
+  } as const;
+  return {
+    // A server that the tools have failed to start is not to blame.
+    violations: mishaps.length > 0 ? [] : findings.map((summary) => ({ ...kind, summary })),
+    doubts: mishaps.map((summary) => ({ reason: "tools failed", summary })),
+  };
 }
 
 function notJudged(why: string): TraceCheck {

@@ -1,6 +1,6 @@
 /** Results of the checkers. Both use the same format, so that one report serves both. */
 
-/** Ids as in docs/evidence/history-checker.md. */
+/** Ids as in docs/evidence/history-checker.md. Reports use the words of promises.ts. */
 export type Property =
   /** Writes have a single order that respects real time. */
   | "C1 linearizable writes"
@@ -13,6 +13,7 @@ export type Property =
   | "C6 reads return only written values"
   | "C7 servers catch up"
   | "C8 sync"
+  | "C9 sync at a deposed leader"
   | "C10 versions and sequence numbers"
   | "S1 sessions are transactions"
   | "S2 no early expiry"
@@ -21,6 +22,7 @@ export type Property =
   | "S5 ephemerals live as long as their session"
   | "S8 sessions without a client expire"
   | "S9 an expired session is closed in the log"
+  | "P4 no write returns"
   /** No client believes that it is connected when its session has expired. */
   | "P5 a lock has one holder"
   | "W1 event before reply"
@@ -67,11 +69,12 @@ export interface Doubt {
     | "cut off"
     | "lines missing"
     | "files missing"
-    | "vacuous"
+    | "too little happened"
     | "incomplete logs"
-    | "budget"
+    | "search too long"
+    | "not judged"
     | "disagreement"
-    | "harness";
+    | "tools failed";
   readonly summary: string;
 }
 

@@ -8,30 +8,28 @@ import { join } from "node:path";
 import type { ClientWorld } from "../../src/client/io.ts";
 import { systemWorld } from "../../src/client/system/system-world.ts";
 import { Random } from "../../src/testing/random.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
 import { ProcessDisks } from "./disk/process-disks.ts";
 import { Ensemble } from "./ensemble.ts";
-import { apacheLauncher, entryOf, type ServerKind, zoetropeLauncher } from "./launch.ts";
 import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
+import { digestsOf, lastZxidOf, Roles } from "./roles.ts";
 import { ServerProcess } from "./server-process.ts";
 import { SUPER_HEADERS } from "./super-user.ts";
-import { type Facility, type LinkKind, REAL_TIME, ROLE_OF_MODE, type Role, type Testbed } from "./testbed.ts";
+import type { System } from "./system.ts";
+import { type Facility, type LinkKind, type Machine, REAL_TIME, type Role, type Testbed } from "./testbed.ts";
 import { sleep, until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
 interface ClusterEvents {
-  started(server: ServerProcess): void;
-  ended(server: ServerProcess, how: string, expected: boolean): void;
-  role(server: ServerProcess, role: Role, epoch: number | null): void;
+  started(server: Machine): void;
+  ended(server: Machine, how: string, expected: boolean): void;
+  role(server: Machine, role: Role, epoch: number | null): void;
 }
 
 export interface ClusterOptions {
-  readonly kind: ServerKind;
-  /** Directory of the servers' build; null: the build that is running. */
-  readonly serverBuild: string | null;
+  readonly system: System;
   readonly servers: number;
   readonly seed: number;
   /** The run folder. */
@@ -45,7 +43,6 @@ export interface ClusterOptions {
 
 /** `preAllocSize` is in KiB, and small because the run folder keeps all logs. */
 const SETTINGS = ["initLimit=12", "syncLimit=6", "cnxTimeout=2000", "maxClientCnxns=0", "preAllocSize=512"];
-const POLL_MS = 400;
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
 
@@ -55,8 +52,7 @@ export class Cluster extends Ensemble implements Testbed {
   readonly disks: ProcessDisks;
   readonly #logs: readonly WriteStream[];
   readonly #options: ClusterOptions;
-  readonly #roles = new Map<number, Role>();
-  #poll: NodeJS.Timeout | null = null;
+  readonly #roles: Roles<ServerProcess>;
   #closed = false;
   /** Sentences about servers that ended unexpectedly. */
   readonly crashes: string[] = [];
@@ -71,6 +67,7 @@ export class Cluster extends Ensemble implements Testbed {
     this.network = network;
     this.disks = new ProcessDisks(this.servers, options.facilities, Random.of(options.seed, "disks"));
     this.#options = options;
+    this.#roles = new Roles(this.servers, options.events.role);
     this.#logs = this.servers.map((server) => this.#supervise(server));
   }
 
@@ -78,7 +75,6 @@ export class Cluster extends Ensemble implements Testbed {
     const cluster = new Cluster(options, await Network.open(options.servers, options.seed));
     options.prepare(cluster);
     cluster.startAll();
-    cluster.#watchRoles();
     return cluster;
   }
 
@@ -87,7 +83,7 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   get repairsItself(): boolean {
-    return this.#options.kind === "zoetrope";
+    return this.#options.system.kind === "zoetrope";
   }
 
   get quorum(): number {
@@ -122,18 +118,17 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   role(server: ServerProcess): Role {
-    return server.running ? (this.#roles.get(server.id) ?? "looking") : "looking";
+    return this.#roles.of(server);
   }
 
   /** The leader as last observed; asks the servers if none is known. */
-  override async leader(timeoutMs = 15_000): Promise<ServerProcess> {
-    const known = () => this.servers.find((server) => server.healthy && this.role(server) === "leading");
-    return known() ?? until("a leader", known, { timeoutMs });
+  override leader(timeoutMs?: number): Promise<ServerProcess> {
+    return this.#roles.leader(timeoutMs);
   }
 
   /** Waits until all started servers serve clients. The time limit counts only while they get CPU time. */
   override async serves(timeoutMs: number): Promise<void> {
-    const serves = async (server: ServerProcess) => (await this.#askRole(server)) !== "looking";
+    const serves = async (server: ServerProcess) => (await this.#roles.ask(server)) !== "looking";
     await until(
       "every server to serve",
       async () => (await Promise.all(this.servers.map(serves))).every((one) => one),
@@ -141,23 +136,13 @@ export class Cluster extends Ensemble implements Testbed {
     );
   }
 
-  async lastZxid(server: ServerProcess): Promise<number | null> {
-    const answer = server.healthy ? await server.ask("srvr").catch(() => "") : "";
-    const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
-    return zxid === undefined ? null : Number.parseInt(zxid, 16);
-  }
-
-  /** Digest by zxid, for every 128th txn that the server remembers. */
-  async digests(server: ServerProcess): Promise<ReadonlyMap<number, string>> {
-    const answer = await server.ask("hash").catch(() => "");
-    const lines = [...answer.matchAll(/^([0-9a-f]+): (-?\d+)$/gm)];
-    return new Map(lines.map(([, zxid, digest]) => [Number.parseInt(zxid!, 16), digest!]));
-  }
+  readonly lastZxid = lastZxidOf;
+  readonly digests = digestsOf;
 
   /** Ends all processes and links. */
   override async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
-    if (this.#poll !== null) clearInterval(this.#poll);
+    this.#roles.stop();
     await super[Symbol.asyncDispose]();
     this.disks.cleanUp();
     await this.network.close();
@@ -187,43 +172,15 @@ export class Cluster extends Ensemble implements Testbed {
     return log;
   }
 
-  #watchRoles(): void {
-    let asking = false;
-    this.#poll = setInterval(() => {
-      if (asking) return;
-      asking = true;
-      void Promise.all(this.servers.map((server) => this.#askRole(server))).then(() => {
-        asking = false;
-      });
-    }, POLL_MS);
-  }
-
-  async #askRole(server: ServerProcess): Promise<Role> {
-    if (!server.healthy) return "looking";
-    const answer = await server.ask("srvr").catch(() => "");
-    const role = ROLE_OF_MODE[/^Mode: (.+)$/m.exec(answer)?.[1] ?? ""] ?? "looking";
-    // A missing answer proves nothing: the server may be busy or about to be paused.
-    if (answer !== "" && server.healthy) this.#setRole(server, role, epochIn(answer));
-    return role;
-  }
-
-  #setRole(server: ServerProcess, role: Role, epoch: number | null): void {
-    if (this.#roles.get(server.id) === role) return;
-    this.#roles.set(server.id, role);
-    this.#options.events.role(server, role, role === "leading" ? epoch : null);
-  }
-
   /** Reads role changes from Zoetrope's log, where they appear at once. */
   #line(server: ServerProcess, line: string): void {
     const found = / INFO {2}(leading|serving)\b.*\bepoch=(\d+)/.exec(line);
     if (found === null) return;
-    // A new epoch is recorded even if the same server leads again.
-    this.#roles.delete(server.id);
-    this.#setRole(server, found[1] === "leading" ? "leading" : "following", Number(found[2]));
+    this.#roles.set(server, found[1] === "leading" ? "leading" : "following", Number(found[2]));
   }
 
   #ended(server: ServerProcess, how: string, expected: boolean): void {
-    this.#roles.delete(server.id);
+    this.#roles.forget(server);
     this.#options.events.ended(server, how, expected);
     if (expected || this.#closed) return;
     if (server.excused === null) this.crashes.push(`server ${server.id} ended by itself (${how})`);
@@ -241,9 +198,7 @@ function directoryOf({ id }: ServerPorts, options: ClusterOptions): string {
 }
 
 function createServer(ports: ServerPorts, network: Network, options: ClusterOptions): ServerProcess {
-  const { kind, serverBuild } = options;
-  const main = entryOf(serverBuild ?? inCheckout("build"));
-  const launcher = kind === "apache" ? apacheLauncher() : zoetropeLauncher({ main, ipc: true });
+  const { kind, launcher } = options.system;
   const directory = directoryOf(ports, options);
   const dataDir = join(directory, "data");
   mkdirSync(dataDir, { recursive: true });
@@ -265,16 +220,10 @@ function configOf(own: ServerPorts, network: Network, options: ClusterOptions, i
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
     // Steps of the charts, for trace validation.
-    ...(options.kind === "zoetrope" ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`] : []),
+    ...(options.system.kind === "zoetrope" ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`] : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
     `admin.serverPort=${own.admin}`,
     `admin.serverAddress=${HOST}`,
     ...network.servers.filter(({ id }) => ids?.includes(id) ?? true).map((peer) => serverLine(linked(peer))),
   ]);
-}
-
-/** srvr reports the last zxid, whose upper half is a leader's epoch. */
-function epochIn(answer: string): number | null {
-  const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
-  return zxid === undefined ? null : Math.floor(Number.parseInt(zxid, 16) / 2 ** 32);
 }

@@ -14,6 +14,8 @@ export interface Launch {
   readonly env?: Readonly<Record<string, string>>;
   /** Opens an IPC channel. A Zoetrope server with one ends when this process does, even by SIGKILL. */
   readonly ipc?: boolean;
+  /** Sends a signal to the server, if that is not the process `pid` itself. The process then leads a group of its own. */
+  readonly signal?: (name: NodeJS.Signals, pid: number) => void;
 }
 
 export type Launcher = (configFile: string) => Launch;

@@ -31,6 +31,8 @@ export async function freePorts(count: number): Promise<number[]> {
 
 export interface ServerPorts {
   readonly id: number;
+  /** Default: HOST. */
+  readonly host?: string;
   readonly client: number;
   readonly quorum: number;
   readonly election: number;

@@ -56,6 +56,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   #configWritten = false;
   #child: Child | null = null;
   #ending = false;
+  #signal: (name: NodeJS.Signals) => void = () => {};
 
   constructor(options: ServerProcessOptions) {
     super();
@@ -118,6 +119,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     for (const input of [child.stdout, child.stderr])
       createInterface({ input }).on("line", (line) => this.#logged(line));
     this.#child = child;
+    this.#signal = (name) =>
+      this.#child === child && (launch.signal ? launch.signal(name, child.pid!) : child.kill(name));
     this.#ending = false;
     this.ended = child.then(({ exitCode = null, signal }) => {
       this.#child = null;
@@ -131,30 +134,30 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   /** Sends SIGKILL and waits for the end of the process. */
   async kill(): Promise<void> {
     this.#ending = true;
-    this.#child?.kill("SIGKILL");
+    this.#signal("SIGKILL");
     await this.ended;
   }
 
   /** Sends SIGTERM, and SIGKILL after `graceMs`. Returns the exit code; null after a signal, or if it did not run. */
   async stop(graceMs = 5000): Promise<number | null> {
-    const child = this.#child;
-    if (child === null) return null;
+    if (!this.running) return null;
     this.#ending = true;
-    child.kill("SIGTERM");
+    this.#signal("SIGTERM");
     // A paused process handles SIGTERM only after SIGCONT.
     this.resume();
-    const timer = setTimeout(() => child.kill("SIGKILL"), graceMs);
+    const timer = setTimeout(() => this.#signal("SIGKILL"), graceMs);
     return this.ended.finally(() => clearTimeout(timer));
   }
 
   /** Sends SIGSTOP: the process exists, but does not respond. */
   pause(): void {
-    this.child.kill("SIGSTOP");
+    if (!this.running) throw this.#failure(`Server ${this.id} does not run`);
+    this.#signal("SIGSTOP");
     this.paused = true;
   }
 
   resume(): void {
-    this.#child?.kill("SIGCONT");
+    this.#signal("SIGCONT");
     this.paused = false;
   }
 
@@ -205,7 +208,15 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
 type Child = ReturnType<typeof spawn>;
 
-function spawn({ command, args, env = {}, ipc = false }: Launch) {
+function spawn({ command, args, env = {}, ipc = false, signal }: Launch) {
   // execa sends `killSignal` when this process exits, and only SIGKILL ends a paused server.
-  return execa(command, args, { env, ipc, stdin: "ignore", buffer: false, reject: false, killSignal: "SIGKILL" });
+  return execa(command, args, {
+    env,
+    ipc,
+    detached: signal !== undefined,
+    stdin: "ignore",
+    buffer: false,
+    reject: false,
+    killSignal: "SIGKILL",
+  });
 }

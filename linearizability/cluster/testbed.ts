@@ -120,7 +120,16 @@ export const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
   observer: "observing",
 };
 
+/** Where clients work in an ensemble that others use too: below `root`, within the user's `chroot`. */
+export interface Sandbox {
+  readonly chroot: string;
+  readonly root: string;
+}
+
 export interface Testbed {
+  readonly sandbox?: Sandbox;
+  /** Cuts a server off from the others, where there are no routes between servers. */
+  isolate?(server: Machine): Promise<Lift>;
   readonly time: Time;
   /** Whether a server with damaged files needs no operator. */
   readonly repairsItself: boolean;

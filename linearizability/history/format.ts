@@ -76,6 +76,14 @@ export const RunManifest = S.Struct({
   /** "white": the data directories are complete. "black": only the clients' view is known (a foreign ensemble). */
   box: S.Literal("white", "black"),
   system: S.String,
+  /** "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope promises. */
+  promises: S.optional(S.Literal("zookeeper", "zoetrope")),
+  /** The runs of one command have the same text here. */
+  batch: S.optional(S.String),
+  /** The znode below which the run has stayed, in an ensemble that has other data and clients too. */
+  root: S.optional(S.String),
+  /** Whether a session may be known only to its server, until it creates an ephemeral node. */
+  localSessions: S.optional(S.Boolean),
   servers: S.Array(Count),
   /** Names of the workloads. The checker derives requirements from them (docs/fault-runs.md). */
   workloads: Strings,
@@ -90,15 +98,13 @@ export const RunManifest = S.Struct({
 });
 export type RunManifest = typeof RunManifest.Type;
 
-/** The checker reads only the findings; the rest is for people. */
+/** The checker reads only findings and mishaps; the rest is for people. */
 export const RunSummary = S.partial(
   S.Struct({
     command: S.String,
-    counts: S.Object,
-    reached: S.Object,
-    /** Sentences: problems that no fault explains, floors that were not reached, and nemeses that could not run. */
+    /** Sentences: problems that no fault explains, failures of the tools, and what could not run. */
     findings: Strings,
-    missing: Strings,
+    mishaps: Strings,
     skipped: Strings,
   }),
 );
@@ -109,14 +115,14 @@ export const FileSizes = S.Record({ key: S.String, value: Count });
 // ---- operations. Values from servers need only have the right type: a wrong value is a violation, not a damaged file.
 
 const Session = S.String.pipe(S.pattern(/^0x[0-9a-f]{1,16}$/i));
-const path = S.String;
+const path = S.String.pipe(S.startsWith("/"));
 const data = S.NullOr(S.String);
 /** -1 matches any version. */
 const version = S.Int;
 const acl = S.Array(S.Struct({ perms: S.Number, scheme: S.String, id: S.String }));
 export type AclRecord = (typeof acl.Type)[number];
 
-const stat = S.Struct({
+const Stat = S.Struct({
   czxid: S.Number,
   mzxid: S.Number,
   pzxid: S.Number,
@@ -129,7 +135,9 @@ const stat = S.Struct({
   dataLength: S.Number,
   numChildren: S.Number,
 }).annotations({ identifier: "a Stat" });
-export type StatRecord = typeof stat.Type;
+export type StatRecord = typeof Stat.Type;
+/** Without it, less is checked. */
+const stat = optional(Stat);
 
 export const MODES = [
   "persistent",
@@ -161,7 +169,7 @@ const SubOperation = S.Union(
 export type SubOperation = typeof SubOperation.Type;
 
 /** In the order of the ops. A setData has a stat; a create has one only from some servers. */
-const SubResult = S.Struct({ path: optional(path), stat: optional(stat) });
+const SubResult = S.Struct({ path: optional(path), stat });
 export type SubResult = typeof SubResult.Type;
 
 /** The field `args` of an operation's `invoke` line, and the field `res` of its `ok` line. */
@@ -171,14 +179,14 @@ const operation = <Args, Res>(args: S.Schema<Args>, res: S.Schema<Res>) => ({
 });
 
 const OPERATIONS = {
-  create: operation(CreateArgs, S.Struct({ path, stat: optional(stat) })),
+  create: operation(CreateArgs, S.Struct({ path, stat })),
   delete: operation(VersionArgs, Nothing),
   setData: operation(SetDataArgs, S.Struct({ stat })),
   setACL: operation(S.Struct({ path, version, acl }), S.Struct({ stat })),
   multi: operation(S.Struct({ ops: S.Array(SubOperation) }), S.Struct({ results: S.Array(SubResult) })),
   getData: operation(ReadArgs, S.Struct({ data, stat })),
   exists: operation(ReadArgs, S.Struct({ stat })),
-  getChildren: operation(ReadArgs, S.Struct({ children: Strings, stat: optional(stat) })),
+  getChildren: operation(ReadArgs, S.Struct({ children: Strings, stat })),
   getACL: operation(ReadArgs, S.Struct({ acl, stat })),
   sync: operation(ReadArgs, Nothing),
   addWatch: operation(S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }), Nothing),
@@ -248,7 +256,7 @@ const Invoke = line("invoke", {
 export type Invoke = typeof Invoke.Type;
 
 /** The connection is the one that answered, and the zxid is ReplyHeader.zxid. */
-const completion = { ...request, zxid: S.Number };
+const completion = { ...request, zxid: S.Number.pipe(S.lessThanOrEqualTo(Number.MAX_SAFE_INTEGER)) };
 
 const Ok = line("ok", { ...completion, res: S.make<Result>(S.Object.ast) });
 

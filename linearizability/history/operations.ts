@@ -81,6 +81,7 @@ export const STAT_FIELDS = [
 export const STAT_WIDTH = STAT_FIELDS.length;
 const OWNER_AT = 8;
 
+const OF_THE_CLIENT = new Set(["CONNECTIONLOSS", "OPERATIONTIMEOUT", "SESSIONEXPIRED", "AUTHFAILED", "CLOSING"]);
 const NOTHING: Extra = {};
 
 /** Session ids by index. Index 0 means "none". */
@@ -193,6 +194,12 @@ export class Operations {
     if (children !== undefined) this.extra[i] = { children };
     if (acl !== undefined) this.extra[i] = { acl };
     if (results !== undefined) this.extra[i] = { ...this.extra[i]!, results };
+  }
+
+  /** Whether a server has answered it. A client fails a request by itself that it has not sent. */
+  isAnswered(i: number): boolean {
+    if (this.outcome[i] !== Outcome.fail) return this.outcome[i] === Outcome.ok;
+    return this.zxid[i]! >= 0 || !OF_THE_CLIENT.has(this.err[i]!);
   }
 
   /** null if there is none. Creates an object; only for reports. */

@@ -1,8 +1,9 @@
 /** Finds a run and the files in its folder (format.ts). */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
-import { OperatingError } from "../../src/common/errors.ts";
+import { FileFormatError } from "../../src/common/errors.ts";
 import {
   FileSizes,
   HISTORY_FILE,
@@ -12,9 +13,6 @@ import {
   SIZES_FILE,
   serverFolder,
 } from "./format.ts";
-
-/** NO_RUN: the path does not exist. NO_HISTORY: the folder has no history. */
-class RunError extends OperatingError<"NO_RUN" | "NO_HISTORY"> {}
 
 export interface RunFolder {
   /** null if there is only a history without a run folder. */
@@ -35,29 +33,47 @@ const BARE: Omit<RunManifest, "name"> = {
   workloads: [],
   nemeses: [],
   tickTimeMs: 2000,
-  floors: {},
+  floors: { completed: 1 },
 };
 
-/** `path`: a run folder or a history file. Throws RunError and FileFormatError. */
+/** `path`: a run folder or a history file. Throws UsageError and FileFormatError. */
 export function openRun(path: string): RunFolder {
-  if (!existsSync(path)) throw new RunError({ code: "NO_RUN", path });
+  if (!existsSync(path))
+    throw new UsageError(`There is no ${path}. Expected was the folder of a run, or a file with a history.`);
   if (!statSync(path).isDirectory()) {
     const folder = dirname(path);
     if (basename(path) === HISTORY_FILE && existsSync(join(folder, MANIFEST_FILE))) return openRun(folder);
     return { folder: null, historyFile: path, manifest: { ...BARE, name: basename(path) } };
   }
   const historyFile = join(path, HISTORY_FILE);
-  if (!existsSync(historyFile)) throw new RunError({ code: "NO_HISTORY", path });
+  if (!existsSync(historyFile))
+    throw new UsageError(
+      `${path} has no ${HISTORY_FILE}. Expected was the folder of a run, or a folder of such folders.`,
+    );
   return { folder: path, historyFile, manifest: readManifest(join(path, MANIFEST_FILE), basename(path)) };
 }
 
-/** The run with the latest history; null if there is none. */
-export function newestRun(runs: string): string | null {
-  if (!existsSync(runs)) return null;
-  const found = readdirSync(runs, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && existsSync(join(runs, entry.name, HISTORY_FILE)))
-    .map(({ name }) => ({ path: join(runs, name), at: statSync(join(runs, name, HISTORY_FILE)).mtimeMs }));
-  return found.sort((a, b) => b.at - a.at)[0]?.path ?? null;
+/** The runs in a folder, oldest first. */
+export function runsUnder(folder: string): string[] {
+  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
+  const endOf = (path: string) => statSync(join(path, HISTORY_FILE)).mtimeMs;
+  const paths = readdirSync(folder).map((name) => join(folder, name));
+  return paths.filter((path) => existsSync(join(path, HISTORY_FILE))).sort((a, b) => endOf(a) - endOf(b));
+}
+
+/** All runs that the latest command has made. */
+export function newestRuns(folder: string): string[] {
+  const runs = runsUnder(folder);
+  const batchOf = (path: string): string => {
+    try {
+      return openRun(path).manifest.batch ?? path;
+    } catch (error) {
+      if (error instanceof FileFormatError) return path;
+      throw error;
+    }
+  };
+  const batches = runs.map(batchOf);
+  return runs.filter((_, at) => batches[at] === batches.at(-1));
 }
 
 export function serverPath(folder: string, id: number): string {

@@ -1,6 +1,6 @@
 /** Network partitions, which either hold back bytes until they heal, or reset connections and refuse new ones. */
 
-import { type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
+import { type Lift, type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -27,26 +27,34 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
   const { targets, detail, broken, ports = PEER_PORTS, unreachable = [] } = plan;
   const style: Style = plan.style ?? (context.random.chance(0.6) ? "silent" : "reset");
   const fault = style === "silent" ? { hold: true } : { refuse: true };
-  const lift: (() => void)[] = [];
-  await context.fault(ids(targets), `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`, {
-    inject: () => {
-      const isBroken = (a: number, b: number) => broken.some(([from, to]) => from.id === a && to.id === b);
-      for (const { from, to, forth, back } of network.peerLinks.filter(({ kind }) => ports.some((it) => it === kind))) {
-        if (isBroken(from, to)) lift.push(forth.disturb(fault));
-        if (isBroken(to, from)) lift.push(back.disturb(fault));
-      }
-      for (const link of network.clientLinks.filter(({ to }) => unreachable.some(({ id }) => id === to)))
-        lift.push(link.forth.disturb(fault), link.back.disturb(fault));
-      if (style === "reset") resetRefused(context);
+  const lift: Lift[] = [];
+  const isByAdapter = context.cluster.isolate !== undefined && broken.length > 0;
+  await context.fault(
+    ids(targets),
+    isByAdapter ? detail : `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`,
+    {
+      inject: () => {
+        const isBroken = (a: number, b: number) => broken.some(([from, to]) => from.id === a && to.id === b);
+        for (const { from, to, forth, back } of network.peerLinks.filter(({ kind }) =>
+          ports.some((it) => it === kind),
+        )) {
+          if (isBroken(from, to)) lift.push(forth.disturb(fault));
+          if (isBroken(to, from)) lift.push(back.disturb(fault));
+        }
+        for (const link of network.clientLinks.filter(({ to }) => unreachable.some(({ id }) => id === to)))
+          lift.push(link.forth.disturb(fault), link.back.disturb(fault));
+        if (style === "reset") resetRefused(context);
+        return isByAdapter && context.cluster.isolate!(targets[0]!).then((rejoin) => lift.push(rejoin));
+      },
+      during: async () => {
+        await plan.first?.();
+        await context.hold(holdMs);
+      },
+      heal: () => {
+        for (const one of lift) one();
+      },
     },
-    during: async () => {
-      await plan.first?.();
-      await context.hold(holdMs);
-    },
-    heal: () => {
-      for (const one of lift) one();
-    },
-  });
+  );
 }
 
 function resetRefused(context: NemesisContext): void {

@@ -4,6 +4,7 @@ import { range } from "d3-array";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
 import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
+import { BUCKET_US } from "../checker/figures.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
 import { type Reign, reignsOf } from "./lanes.ts";
@@ -15,7 +16,6 @@ const WIDTH = 1200;
 const LETTER = 6.8 / WIDTH;
 const LABEL_LEVELS = [0, 1, 2];
 const MAX_BINS = 300;
-const SMALLEST_BIN_US = 250_000;
 const OUTCOMES = {
   domain: [Outcome.ok, Outcome.fail, Outcome.info],
   range: OUTCOME_LEGEND.map(([, colour]) => colour),
@@ -36,13 +36,13 @@ export function Charts({ history }: { history: History }) {
     title: ({ fault, detail, from, to }: Band) =>
       `${fault}: ${detail} (${clock(from)}${Number.isFinite(to) ? ` to ${clock(to)}` : ""})`,
   });
-  const interval = Math.ceil(endUs / MAX_BINS / SMALLEST_BIN_US) * SMALLEST_BIN_US;
+  const interval = Math.ceil(endUs / MAX_BINS / BUCKET_US) * BUCKET_US;
   // Operations are counted when they were answered, or else when they were requested.
   const bins = { x: (i: number) => (outcome[i] === Outcome.info ? invoked : completed)[i], interval };
   const perSecond = ({ length }: unknown[]): number => (length * 1e6) / interval;
   const stacked = { ...bins, fill: (i: number) => outcome[i], order: OUTCOMES.domain };
   const rates = binX({ y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` }, stacked);
-  const answered = range(count).filter((i) => outcome[i] !== Outcome.info);
+  const answered = range(count).filter((i) => history.operations.isAnswered(i));
   const latencies = { ...bins, y: (i: number) => (completed[i]! - invoked[i]!) / 1000 };
   // Empty bins are kept, so that a curve has a gap where nothing was answered.
   const curve = (y: "p50" | "p99", stroke: string) =>
@@ -53,9 +53,9 @@ export function Charts({ history }: { history: History }) {
   return (
     <Section
       title="The run over time"
-      note="Fault bands last from injection to repair; a thin one is a fault without a duration, such as a kill."
+      note="Fault bands last from injection to repair; a thin one is a fault without a duration."
     >
-      <Figure caption="Operations per second, by how they ended">
+      <Figure caption="Operations per second that were sent, by how they ended">
         <Legend entries={[...OUTCOME_LEGEND, ["fault", "var(--band)"]]} />
         <Plot
           {...shared}
@@ -63,7 +63,14 @@ export function Charts({ history }: { history: History }) {
           marginTop={62}
           color={OUTCOMES}
           y={{ label: "operations/s", ticks: 4, grid: true, nice: true }}
-          marks={[faults, faultNames(bands, endUs), rectY(range(count), rates)]}
+          marks={[
+            faults,
+            faultNames(bands, endUs),
+            rectY(
+              range(count).filter((i) => outcome[i] === Outcome.info || history.operations.isAnswered(i)),
+              rates,
+            ),
+          ]}
         />
       </Figure>
       <Figure caption="Latency of answers">
@@ -76,7 +83,7 @@ export function Charts({ history }: { history: History }) {
           marks={[faults, curve("p99", "var(--orange)"), curve("p50", "var(--blue)")]}
         />
       </Figure>
-      <Figure caption="Who led">
+      <Figure caption="Who led, as each server last said itself">
         <Plot
           {...shared}
           height={42 + servers.length * 22}

@@ -5,17 +5,18 @@ import { checkHistory } from "../checker/check-history.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
+import { titleOf } from "../checker/promises.ts";
 import type { Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
 import type { History, Noted } from "../history/history.ts";
 import { isWrite, type Operations } from "../history/operations.ts";
+import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { moment } from "./numbers.ts";
 
-/** Number of operations in a story of about a dozen lines; earlier ones are summarized as "… after N earlier ones". */
-const STORY_OPS = 6;
 const MAX_REQUEST = 90;
-/** Number of other kinds of violations that are tried; each takes seconds. */
+/** Each example of a violation can take seconds. */
+const MOST_EXPLAINED = 4;
 const MOST_TRIED = 3;
 /** A story names this many faults and changes of leader, within this many µs before and after. */
 const MOST_NEAR = 5;
@@ -29,10 +30,7 @@ interface Placed {
 }
 
 export interface Explanation {
-  /** The violation that explains the others. */
   readonly violation: Violation;
-  /** The related violation in the clients' view, which the smallest history shows; often the same one. */
-  readonly seen: Violation;
   readonly minimal: Minimal;
   /** Watch events in the smallest history. */
   readonly events: readonly Noted<WatchEvent>[];
@@ -44,44 +42,39 @@ export interface Explanation {
   readonly story: readonly string[];
 }
 
-export function explain(judgement: Judgement): Explanation | null {
-  const { violations, history } = judgement;
-  const [violation] = violations;
-  if (violation === undefined) return null;
-  const { seen, minimal } = evidenceOf(judgement, violation);
-  const order = orderOf(judgement, minimal, seen);
-  const why = whyOf(judgement, seen, order);
-  const lines = new Set(history.events.map(({ line }) => line));
-  const times = new Set(minimal.history.events.map(({ t, proc, path }) => `${t} ${proc} ${path}`));
-  const events = history.events.filter(
-    (event) => lines.has(event.line) && times.has(`${event.t} ${event.proc} ${event.path}`),
-  );
-  const explained = { violation, seen, minimal, order, why, events: nearMinimal(judgement, minimal, events) };
+/** One for each guarantee that is broken, causes first. */
+export function explain(judgement: Judgement): Explanation[] {
+  const { violations } = judgement;
+  // The search mostly repeats what the witness has said better.
+  const isFirst = (it: Violation, at: number) =>
+    at === 0 || (it.rule !== "search" && it === violations.find(({ property }) => property === it.property));
+  return violations
+    .filter(isFirst)
+    .slice(0, MOST_EXPLAINED)
+    .map((violation) => explanationOf(judgement, violation));
+}
+
+function explanationOf(judgement: Judgement, first: Violation): Explanation {
+  const { violation, minimal } = bestExample(judgement, first);
+  const order = orderOf(judgement, minimal, violation);
+  const why = whyOf(judgement, violation, order);
+  const events = minimal.proof?.events ?? [];
+  const explained = { violation, minimal, order, why, events: nearMinimal(judgement, minimal, events) };
   return { ...explained, story: storyOf(judgement, explained) };
 }
 
-/**
- * A few operations that are impossible by themselves are the best explanation. If the violation is visible only in
- * logs, one of its consequences may be visible in answers.
- */
-function evidenceOf(
+/** Of the first violations of this kind, the one with the shortest proof. */
+function bestExample(
   { history, witness, manifest, violations }: Judgement,
-  headline: Violation,
-): Pick<Explanation, "seen" | "minimal"> {
-  const minimal = (violation: Violation): Minimal =>
-    minimise(history, witness?.timeline ?? null, violation, manifest.tickTimeMs);
-  const own = minimal(headline);
-  if (own.shown) return { seen: headline, minimal: own };
-  const kinds = new Set([headline.anomaly]);
-  for (const other of violations) {
-    const isLater = headline.zxid <= 0 || other.zxid <= 0 || other.zxid >= headline.zxid;
-    if (other.ops.length === 0 || kinds.has(other.anomaly) || !isLater) continue;
-    if (kinds.size > MOST_TRIED) break;
-    kinds.add(other.anomaly);
-    const found = minimal(other);
-    if (found.shown) return { seen: other, minimal: found };
-  }
-  return { seen: headline, minimal: own };
+  first: Violation,
+): Pick<Explanation, "violation" | "minimal"> {
+  const options = { ...manifest, only: witness === null ? "search" : undefined } as const;
+  const sizeOf = ({ proof }: Minimal) => proof?.ops.length ?? Number.POSITIVE_INFINITY;
+  return violations
+    .filter(({ anomaly }) => anomaly === first.anomaly)
+    .slice(0, MOST_TRIED)
+    .map((violation) => ({ violation, minimal: minimise(history, violation, options) }))
+    .reduce((best, other) => (sizeOf(other.minimal) < sizeOf(best.minimal) ? other : best));
 }
 
 /** Events during the few operations, and shortly afterwards. */
@@ -96,16 +89,12 @@ function nearMinimal(
 }
 
 /** Uses the search over the few operations, which ends where it gets stuck, or else the zxids. */
-function orderOf(
-  { history, witness, manifest }: Judgement,
-  { history: small, ops }: Minimal,
-  violation: Violation,
-): Placed[] {
+function orderOf({ history, witness, manifest }: Judgement, { proof, ops }: Minimal, violation: Violation): Placed[] {
   const { operations } = history;
   const culprit = violation.ops[0] ?? -1;
   const placeOf = (i: number): number => (witness === null ? operations.zxid[i]! : witness.timeline.place[i]!);
-  const { search } = checkHistory(small, { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" });
-  const stuck = search?.stuck ?? null;
+  const options = { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" } as const;
+  const stuck = proof?.ops.length === ops.length ? checkHistory(historyOf(proof.lines), options).search!.stuck : null;
   if (stuck !== null && stuck.op >= 0 && (violation.rule === "search" || ops[stuck.op] === culprit)) {
     const legal = stuck.order.filter((i) => i >= 0).map((i) => ops[i]!);
     // Operations that the search judges in another partition (such as those on a parent) are placed first.
@@ -129,13 +118,13 @@ function whyOf({ history: { operations } }: Judgement, violation: Violation, ord
   return `After these ${before} operations, in this order or any other that the clocks and the sessions allow, ${describeOp(operations, last.op)} cannot be what a correct service answers.`;
 }
 
-function storyOf(judgement: Judgement, { violation, seen, minimal, events }: Omit<Explanation, "story">): string[] {
+function storyOf(judgement: Judgement, { violation, minimal, events }: Omit<Explanation, "story">): string[] {
   const { history, manifest } = judgement;
   const { operations } = history;
   const happened: { readonly t: number; readonly text: string }[] = [];
   for (const i of minimal.ops) {
     const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}, server ${operations.server[i]})` : "";
-    const mark = i === seen.ops[0] ? `  ← ${verdictOf(seen)}` : "";
+    const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
     const end = took === Number.POSITIVE_INFINITY ? "never answered" : `answered ${(took / 1000).toFixed(1)} ms later`;
     happened.push({
@@ -144,25 +133,23 @@ function storyOf(judgement: Judgement, { violation, seen, minimal, events }: Omi
     });
   }
   for (const { t, proc, type, path, line } of events.slice(-2)) {
-    const mark = line === seen.line ? "  ← this one cannot be" : "";
+    const mark = line === violation.line ? "  ← this one cannot be" : "";
     happened.push({ t, text: `${at(t)}  p${proc}  event ${type} ${path}${mark}` });
   }
   happened.sort((a, b) => a.t - b.t);
-  const shown = happened.length <= STORY_OPS ? happened : happened.slice(1 - STORY_OPS);
-  const more = happened.length - shown.length;
-  const culprit = seen.ops[0];
+  const more = (minimal.proof ?? minimal).ops.length - minimal.ops.length;
+  const culprit = violation.ops[0];
   const end = culprit === undefined ? (happened.at(-1)?.t ?? 0) : endOf(operations, culprit);
   return [
-    `${violation.property}: ${violation.anomaly}.`,
+    `${titleOf(violation)}.`,
     violation.summary,
     ...differenceOf(violation),
-    ...(seen === violation ? [] : [`Clients saw of it: ${seen.property}, ${seen.anomaly}. ${seen.summary}`]),
-    ...(more > 0 ? [`… after ${more} earlier ones:`] : []),
-    ...shown.map(({ text }) => text),
+    ...(more > 0 ? [`The proof has these operations, and ${more} more on the same znodes:`] : []),
+    ...happened.map(({ text }) => text),
     happened.length === 0
       ? "It shows in nothing that a client did: the servers' logs, digests, traces or ends tell."
       : surroundingsOf(history, end),
-    ...serverOf(judgement, seen),
+    ...serverOf(judgement, violation),
     manifest.command === "" ? "There is no command that repeats the run." : `Repeat the schedule: ${manifest.command}`,
   ];
 }
@@ -180,20 +167,25 @@ function differenceOf({ summary, expected, actual }: Violation): string[] {
 }
 
 /** Refers to the server's log by wall-clock time. */
-function serverOf({ history, logs, violations }: Judgement, { ops, anomaly }: Violation): string[] {
+function serverOf({ history, manifest, violations }: Judgement, { ops, anomaly }: Violation): string[] {
   const { operations, startedAt, servers } = history;
   const culprit = ops[0] ?? -1;
   const server = operations.server[culprit] ?? 0;
   const answered = operations.completed[culprit] ?? Number.POSITIVE_INFINITY;
-  if (logs === null || server === 0 || startedAt === 0 || answered === Number.POSITIVE_INFINITY) return [];
+  if (server === 0 || startedAt === 0 || answered === Number.POSITIVE_INFINITY) return [];
   const moment = new Date(startedAt + Math.round(answered / 1000)).toISOString();
   const starts = servers.filter((one) => one.server === server && one.state === "started" && one.t <= answered);
   const since = ((answered - (starts.at(-1)?.t ?? 0)) / 1e6).toFixed(1);
   const again = starts.length > 1 ? `, ${since} s after it had been started again` : "";
+  const role = servers.findLast(
+    (one) => one.server === server && one.t <= answered && one.state.endsWith("ing"),
+  )?.state;
+  const log =
+    manifest.root === undefined && manifest.servers.length > 0 ? `: see ${serverFolder(server)}/server.log` : "";
   const alike = violations.filter((other) => other.anomaly === anomaly && other.ops.length > 0);
   const isAlone = alike.length > 2 && alike.every((other) => operations.server[other.ops[0]!] === server);
   return [
-    `Server ${server} gave the answer marked above, at ${moment}${again}: see ${serverFolder(server)}/server.log.`,
+    `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, at ${moment}${again}${log}.`,
     ...(isAlone ? [`The ${alike.length - 1} other answers that are wrong in this way are that server's, too.`] : []),
   ];
 }
@@ -232,6 +224,7 @@ function surroundingsOf(history: History, moment: number): string {
   });
   const leaders = history.servers
     .filter(({ state }) => state === "leading")
+    .slice(1)
     .map(({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }));
   const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
   const near = [...faults, ...leaders]

@@ -1,38 +1,43 @@
 /** The report of a run: an HTML page, a story for terminals, JSON, and the smallest history that shows a violation. */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeOp } from "../checker/describe.ts";
+import { describeFigures } from "../checker/figures.ts";
+import { guaranteesOf, MODEL } from "../checker/promises.ts";
 import { isRecordBroken } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
-import { historyLines } from "./history-lines.ts";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
 export const STORY_FILE = "story.txt";
-/** The smallest history of a violation that is visible to clients. */
-const SMALLEST_FILE = "smallest.jsonl";
 
 /** Writes the report to `folder`, which is created if necessary. Returns the path of the page. */
 export async function writeReport(judgement: Judgement, folder: string): Promise<string> {
-  const explanation = explain(judgement);
+  const explanations = explain(judgement);
+  const [explanation = null] = explanations;
   mkdirSync(folder, { recursive: true });
   const page = join(folder, PAGE_FILE);
-  const alone = writeSmallest(explanation, join(folder, SMALLEST_FILE));
+  for (const name of readdirSync(folder)) if (/^smallest.*\.jsonl$/.test(name)) rmSync(join(folder, name));
+  const alone = explanations.map((it, at) =>
+    writeSmallest(it, join(folder, `smallest${at > 0 ? `-${at + 1}` : ""}.jsonl`)),
+  );
   const { pageOf } = await import("./page.tsx");
-  writeFileSync(page, await pageOf(judgement, explanation, alone));
+  writeFileSync(page, await pageOf(judgement, explanations, alone));
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`);
   const story = [...storyOf(judgement, explanation)];
-  if (alone !== null) story.push(`Judge these operations alone: ${alone}`);
+  for (const [at, command] of alone.entries()) {
+    if (at > 0) story.push("", ...explanations[at]!.story);
+    if (command !== null) story.push(`Judge these operations alone: ${command}`);
+  }
   writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
   return page;
 }
 
 /** Returns the command that judges it separately; null if there is no such history. */
-function writeSmallest(explanation: Explanation | null, file: string): string | null {
-  rmSync(file, { force: true });
-  if (explanation?.minimal.shown !== true) return null;
-  const lines = historyLines(explanation.minimal.history);
+function writeSmallest(explanation: Explanation, file: string): string | null {
+  if (!explanation.minimal.proof) return null;
+  const { lines } = explanation.minimal.proof;
   writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
 }
@@ -47,10 +52,9 @@ function storyOf(
       broken === undefined ? [] : [`No verdict, ${broken.reason}: ${broken.summary} What is there already shows:`];
     return [...first, ...explanation.story];
   }
-  const { operations, ok, failed, unknown, faults, leaderChanges } = figures;
   return [
     `${manifest.name}: ${verdict}.`,
-    `${operations} operations: ${ok} answered, ${failed} refused, ${unknown} unknown; ${faults} faults, ${leaderChanges} leader changes.`,
+    `${describeFigures(figures)}.`,
     ...doubts.slice(0, 7).map(({ reason, summary }) => `Doubt, ${reason}: ${summary}`),
   ];
 }
@@ -66,6 +70,8 @@ function dataOf(judgement: Judgement, explanation: Explanation | null): object {
   });
   return {
     verdict,
+    model: MODEL,
+    guarantees: guaranteesOf(judgement),
     run: manifest,
     figures,
     tookMs: took,
@@ -80,7 +86,7 @@ function dataOf(judgement: Judgement, explanation: Explanation | null): object {
             anomaly: explanation.violation.anomaly,
             why: explanation.why,
             story: explanation.story,
-            refusedAlone: explanation.minimal.shown,
+            refusedAlone: explanation.minimal.proof !== null,
             smallest: explanation.minimal.ops.map(name),
             order: explanation.order.map(({ op, zxid, fits }) => ({ ...name(op), zxid, fits })),
           },

@@ -13,12 +13,14 @@ const HEAD = 40;
 const OUTCOMES = ["info", "ok", "fail"];
 /** With more events in view, their lines are faint. */
 const FEW_EVENTS = 40;
+/** Of more operations or events in view, only a sample is drawn. */
+const MOST_DRAWN = 6000;
 
 /** In µs. */
 type Period = readonly [from: number, to: number];
 
 const place = document.getElementById("lanes")!;
-const data: LanesData = JSON.parse(place.dataset["lanes"]!);
+let data: LanesData;
 
 function clock(us: number, digits: number): string {
   return data.isTimed ? `${(us / 1e6).toFixed(digits)} s` : `line ${Math.round(us / 1000)}`;
@@ -52,14 +54,16 @@ function Timeline() {
   const move = (us: number): void => show(from + us, to + us);
   const zoom = (factor: number, at = (from + to) / 2): void => show(at - (at - from) * factor, at + (to - at) * factor);
   // Of the operations without an answer, only those of the violation stay in view.
-  const ops = data.ops.filter(
+  const inView = data.ops.filter(
     ([, , asked, end, , , isFew]) => asked <= to && (end < 0 ? isFew || asked >= from : end >= from),
   );
+  const ops = sampleOf(inView, ([, , , , , , isFew]) => isFew === 1);
   // The height of a lane depends on the operations in view.
-  const rows = data.lanes.map(() => 1);
+  const rows = data.lanes.map(() => 0);
+  for (const [lane, us] of [...data.events, ...data.hops]) if (us >= from && us <= to) rows[lane] = 1;
   for (const [lane, row] of ops) rows[lane] = Math.max(rows[lane]!, row + 1);
   const tops = [HEAD];
-  for (const count of rows) tops.push(tops.at(-1)! + count * ROW + 9);
+  for (const count of rows) tops.push(tops.at(-1)! + (count && count * ROW + 9));
   return (
     <>
       <svg
@@ -73,8 +77,18 @@ function Timeline() {
         <button onClick={() => zoom(0.5)}>closer</button>
         <button onClick={() => zoom(2)}>farther</button>
         <button onClick={() => show(...data.focus)}>{place.dataset["home"]}</button>
-        <button onClick={() => show(...data.drawn)}>all that is drawn</button>
-        <output>{`${ops.length} operations in view, ${clock(from, 3)} to ${clock(to, 3)}`}</output>
+        <button onClick={() => show(0, data.endUs)}>the whole run</button>
+        {Boolean(data.sights?.length) && (
+          <select value="" onChange={({ currentTarget }) => show(...(JSON.parse(currentTarget.value) as Period))}>
+            <option value="" disabled>
+              go to a fault or violation
+            </option>
+            {data.sights!.map(([name, ...period]) => (
+              <option value={JSON.stringify(period)}>{name}</option>
+            ))}
+          </select>
+        )}
+        <output>{`${inView.length} operations in view${ops.length < inView.length ? " (zoom in to see all)" : ""}, ${clock(from, 3)} to ${clock(to, 3)}`}</output>
       </div>
       <svg
         class="lanes"
@@ -119,7 +133,6 @@ function Strip({ view }: { view: Period }) {
           height={(count / most) * 36}
         />
       ))}
-      <rect class="drawn" {...span(...data.drawn)} height={38} />
       <rect class="view" {...span(...view, 3)} height={44} />
     </>
   );
@@ -166,6 +179,7 @@ function Background({ view, tops }: Layout) {
       ),
   );
   const lanes = data.lanes.map((name, lane) => {
+    if (tops[lane + 1] === tops[lane]) return null;
     const y = tops[lane + 1]! - 7;
     const hops = data.hops.filter(([own]) => own === lane);
     return (
@@ -220,7 +234,7 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
       </g>
     );
   });
-  const events = data.events.filter(([, us]) => us >= from && us <= to);
+  const events = sampleOf(data.events.filter(([, us]) => us >= from && us <= to));
   const dots = events.map(([lane, us, cause, name]) => {
     const [x, y, box] = [xOf(view, us), tops[lane]! + 3, boxes.get(data.ops[cause]!)];
     return (
@@ -243,4 +257,16 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
   return <>{[bars, dots]}</>;
 }
 
-render(<Timeline />, place);
+function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => false): T[] {
+  const every = Math.ceil(all.length / MOST_DRAWN);
+  return all.filter((item, at) => at % every === 0 || stays(item));
+}
+
+const packed = atob(place.dataset["lanes"]!);
+const bytes = new Uint8Array(packed.length).map((_, at) => packed.charCodeAt(at));
+void new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")))
+  .json()
+  .then((unpacked: LanesData) => {
+    data = unpacked;
+    render(<Timeline />, place);
+  });

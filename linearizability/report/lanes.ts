@@ -3,11 +3,8 @@ import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
-import { hex } from "./explain.ts";
+import { type Explanation, hex } from "./explain.ts";
 
-/** Maximum number of drawn operations; those closest to the relevant moment are drawn. */
-const MAX_DRAWN = 10_000;
-const MAX_EVENTS = 3000;
 const MAX_ROWS = 5;
 /** Longest period in µs that is visible at first. */
 const FOCUS_US = 400_000;
@@ -17,8 +14,6 @@ export interface LanesData {
   /** Whether the history has times. If not, each line counts as a millisecond. */
   readonly isTimed: boolean;
   readonly endUs: number;
-  /** The period in µs in which operations are drawn. */
-  readonly drawn: readonly [from: number, to: number];
   readonly focus: readonly [from: number, to: number];
   /** Names. */
   readonly lanes: readonly string[];
@@ -32,26 +27,24 @@ export interface LanesData {
   readonly reigns: readonly (readonly [number, number, number])[];
   /** Number of all operations per section of the run. */
   readonly strip: readonly number[];
-  readonly folded: readonly [before: number, after: number];
+  /** Periods to which the reader can jump, by name. */
+  readonly sights?: readonly (readonly [string, number, number])[];
 }
 
-export function lanesOf({ history, witness }: Judgement, few: readonly number[], at: number | null): LanesData {
+export function lanesOf({ history, witness }: Judgement, explanations: readonly Explanation[]): LanesData {
   const { operations, endedAt } = history;
   const { count, invoked, completed, outcome, proc } = operations;
-  const moment = at ?? history.faults.find(({ action }) => action !== "skipped")?.t ?? 0;
-  const [first, last] = window(invoked, count, moment);
-  const shown = new Set(Array.from({ length: last - first }, (_, index) => first + index));
-  for (const i of few) shown.add(i);
-  const drawn = [...shown].sort((a, b) => a - b);
+  const few = explanations.flatMap(({ minimal }) => minimal.ops);
+  const focusOn = (some: readonly number[], moment = 0) => focusOf(invoked, completed, some, moment, endedAt);
+  const bands = bandsOf(history);
+  const drawn = Array.from({ length: count }, (_, i) => i);
   // The affected clients come first.
   const concerned = new Set(few.map((i) => proc[i]!));
   const rank = (one: number): number => (concerned.has(one) ? 0 : 1);
   const procs = [...new Set(proc.subarray(0, count))].sort((a, b) => rank(a) - rank(b) || a - b);
   const laneOf = new Map(procs.map((one, lane) => [one, lane]));
   const rows = new Rows(procs.length);
-  const indexOf = new Map<number, number>();
-  const ops = drawn.map((i, index): LanesData["ops"][number] => {
-    indexOf.set(i, index);
+  const ops = drawn.map((i): LanesData["ops"][number] => {
     const lane = laneOf.get(proc[i]!)!;
     const never = completed[i] === Number.POSITIVE_INFINITY;
     const row = rows.take(lane, invoked[i]!, completed[i]!);
@@ -60,39 +53,38 @@ export function lanesOf({ history, witness }: Judgement, few: readonly number[],
     const isFew = few.includes(i) ? 1 : 0;
     return [lane, row, invoked[i]!, never ? -1 : completed[i]!, outcome[i]!, operations.server[i]!, isFew, words];
   });
-  const from = invoked[first] ?? 0;
-  const to = Math.max(from + 1, invoked[Math.max(first, last - 1)] ?? endedAt);
-  const within = <T extends { readonly t: number }>(one: T): boolean => one.t >= from - 1e6 && one.t <= to + 1e6;
   const writers = new Map<number, number>();
   for (const i of drawn)
     if (witness !== null && witness.timeline.place[i]! > 0 && operations.op[i]! <= 5)
-      writers.set(witness.timeline.place[i]!, indexOf.get(i)!);
-  const span = focusOf(operations.invoked, completed, few, moment, endedAt);
+      writers.set(witness.timeline.place[i]!, i);
   return {
     isTimed: true,
     endUs: endedAt,
-    drawn: [from, to],
-    focus: span,
+    focus: focusOn(explanations[0]?.minimal.ops ?? [], bands[0]?.from ?? invoked[0]),
+    sights: [
+      ...explanations
+        .filter(({ minimal }) => minimal.ops.length > 0)
+        .map((it) => [it.violation.anomaly, ...focusOn(it.minimal.ops)] as const),
+      ...bands.map(
+        ({ fault, detail, from, to }) => [`${fault}: ${detail}`, from - 1e6, Math.min(to + 2e6, endedAt)] as const,
+      ),
+    ],
     lanes: procs.map((one) => `p${one}`),
     ops,
-    events: history.events
-      .filter(within)
-      .slice(0, MAX_EVENTS)
-      .map(({ proc: who, t, type, path, zxid }) => [
-        laneOf.get(who) ?? 0,
-        t,
-        writers.get(zxid) ?? -1,
-        `${type} ${path}`,
-      ]),
+    events: history.events.map(({ proc: who, t, type, path, zxid }) => [
+      laneOf.get(who) ?? 0,
+      t,
+      writers.get(zxid) ?? -1,
+      `${type} ${path}`,
+    ]),
     hops: history.connections.flatMap(({ proc: who, t, state, server }) => {
       const lane = laneOf.get(who);
       if (lane === undefined || state === "connecting") return [];
       return [[lane, t, state === "connected" ? server : 0] as const];
     }),
-    bands: bandsOf(history).map((band) => [band.from, Math.min(band.to, endedAt), `${band.fault}: ${band.detail}`]),
+    bands: bands.map((band) => [band.from, Math.min(band.to, endedAt), `${band.fault}: ${band.detail}`]),
     reigns: reignsOf(history).map((reign) => [reign.from, reign.to, reign.server]),
     strip: stripOf(invoked.subarray(0, count), endedAt),
-    folded: [first, count - last],
   };
 }
 
@@ -146,15 +138,6 @@ export function stripOf(invoked: Iterable<number>, endedAt: number): number[] {
   const strip = new Array<number>(STRIP).fill(0);
   for (const t of invoked) strip[Math.min(STRIP - 1, Math.floor((t / Math.max(1, endedAt)) * STRIP))]!++;
   return strip;
-}
-
-/** The operations closest to a moment, which are sorted by the time of their request. */
-export function window(invoked: Float64Array, count: number, moment: number): readonly [first: number, last: number] {
-  if (count <= MAX_DRAWN) return [0, count];
-  let middle = 0;
-  while (middle < count && invoked[middle]! < moment) middle++;
-  const first = Math.max(0, Math.min(count - MAX_DRAWN, middle - MAX_DRAWN / 2));
-  return [first, first + MAX_DRAWN];
 }
 
 /** The period to show at first. */

@@ -4,12 +4,12 @@ import { checkHistory } from "../checker/check-history.ts";
 import { describeOp } from "../checker/describe.ts";
 import { LegalWorld } from "../checker/self-test/legal-world.ts";
 import { everything } from "../checker/self-test/mixes.ts";
+import { play } from "../checker/self-test/script.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
-import { historyLines } from "./history-lines.ts";
 import { minimise } from "./minimise.ts";
 
-const TICK_MS = 1000;
+const OPTIONS = { logs: null, tickTimeMs: 1000 };
 
 interface Loose {
   kind: string;
@@ -50,28 +50,39 @@ const PLANTS: Readonly<Record<string, Plant>> = {
   },
 };
 
-test.each(Object.entries(PLANTS))("%s", (_, plant) => {
-  const sizes: number[] = [];
+test.each(Object.entries(PLANTS))("%s", (name, plant) => {
   for (let seed = 1; seed <= 3; seed++) {
     const history = historyOf(planted(seed, plant));
-    const { violations, witness } = checkHistory(history, { logs: null, tickTimeMs: TICK_MS });
-    const target = violations[0]!;
-    const { history: small, ops, shown } = minimise(history, witness!.timeline, target, TICK_MS);
-    expect(shown).toBe(true);
-    // The result is the same after writing and reading the history.
-    const written = checkHistory(historyOf(historyLines(small)), {
-      logs: null,
-      tickTimeMs: TICK_MS,
-      budgets: [20_000],
-    });
-    expect(written.violations.map(({ property }) => property)).toContain(target.property);
-    expect(ops.map((i) => describeOp(history.operations, i)).length).toBe(small.operations.count);
-    const again = checkHistory(small, { logs: null, tickTimeMs: TICK_MS });
-    expect(again.violations.map(({ property }) => property)).toContain(target.property);
-    sizes.push(ops.length);
+    const { violations } = checkHistory(history, OPTIONS);
+    const { proof, ops } = minimise(history, violations[0]!, OPTIONS);
+    const again = checkHistory(historyOf(proof!.lines), OPTIONS);
+    expect(again.violations.map(({ property }) => property)).toContain(violations[0]!.property);
+    expect(ops).toContain(violations[0]!.ops[0]);
+    // A counter is wrong only beside all that it counts.
+    expect(proof!.ops.length).toBeLessThanOrEqual(/version|sequence/.test(name) ? 50 : 14);
   }
-  sizes.sort((a, b) => a - b);
-  expect(sizes[1]).toBeLessThanOrEqual(8);
+});
+
+test("a wrong NOTEMPTY is shown with the child and the close that has removed it", () => {
+  const script = `
+    1 create /other 0
+    1 create /p 0
+    2 create /p/e 0 ephemeral
+    1 set /other 1
+    2 close
+    1 delete /p`;
+  const { lines } = play(script, "legal");
+  const last = lines.findLastIndex(({ kind }) => kind === "ok");
+  const history = historyOf(
+    lines.with(last, { ...lines[last], kind: "fail", err: "NOTEMPTY", res: undefined } as never),
+  );
+  const { proof } = minimise(history, checkHistory(history, OPTIONS).violations[0]!, OPTIONS);
+  expect(proof!.ops.map((i) => describeOp(history.operations, i))).toEqual([
+    'p1: create /p "0" → ok',
+    'p2: create /p/e "0" ephemeral → ok',
+    "p2: closeSession → ok",
+    "p1: delete /p → NOTEMPTY",
+  ]);
 });
 
 function planted(seed: number, plant: Plant): Line[] {

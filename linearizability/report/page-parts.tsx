@@ -1,15 +1,15 @@
 /** Common parts of the pages for our own runs and for foreign histories. */
+import { gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
 import { htmlDocument, Legend, Section, Table } from "../../src/web/report/document.tsx";
 import type { Result } from "../checker/check-history.ts";
 import type { LanesData } from "./lanes.ts";
-import { whole } from "./numbers.ts";
 import { type Drawing, SmallDiagram } from "./small-diagram.tsx";
 import { STYLE } from "./style.ts";
 
-const OUTCOME_WORDS = { ok: "answered", fail: "refused", info: "unknown" };
+const OUTCOME_WORDS = { ok: "ok", fail: "failed", info: "unknown" };
 export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(([kind, word]) => [word, `var(--${kind})`] as const);
 
 /** A self-contained HTML file. */
@@ -44,10 +44,15 @@ export function Head({ verdict, title, lead, tiles, children }: HeadProps) {
   );
 }
 
-export function Story(props: { story: readonly string[]; expected: string | undefined; actual: string | undefined }) {
-  const { story, expected, actual } = props;
+export function Story(props: {
+  title?: string;
+  story: readonly string[];
+  expected: string | undefined;
+  actual: string | undefined;
+}) {
+  const { title = "What happened", story, expected, actual } = props;
   return (
-    <Section title="What happened">
+    <Section title={title}>
       <pre>{story.join("\n")}</pre>
       {expected !== undefined && actual !== undefined && (
         <div class="columns versus">
@@ -110,17 +115,12 @@ interface LanesProps {
 
 /** The browser fills this section: see lanes-main.tsx. */
 export function Lanes({ data, title, about, home, legend = [] }: LanesProps) {
-  const [before, after] = data.folded;
-  const folded =
-    before + after === 0
-      ? ""
-      : ` ${whole(before)} earlier and ${whole(after)} later operations are folded into the strip.`;
   return (
     <Section
       title={title}
-      note={`Scroll to zoom, drag to move, hover for details; click into the strip to go elsewhere. ${about}${folded}`}
+      note={`Scroll to zoom, drag to move, hover for details; click into the strip to go elsewhere. ${about}`}
     >
-      <div id="lanes" data-home={home} data-lanes={JSON.stringify(data)} />
+      <div id="lanes" data-home={home} data-lanes={gzipSync(JSON.stringify(data)).toString("base64")} />
       <Legend entries={[...OUTCOME_LEGEND, ...legend]} />
     </Section>
   );

@@ -1,8 +1,10 @@
 /** The report of a run as a self-contained HTML file, for valid runs and for violations. */
+import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
+import { guaranteesOf, MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
@@ -13,39 +15,52 @@ import { drawingOf } from "./run-diagram.ts";
 
 const MAX_OTHERS = 40;
 
-/** `alone`: command that judges the smallest history separately. */
-export function pageOf(judgement: Judgement, explanation: Explanation | null, alone: string | null): Promise<string> {
+/** `alone`: for each explanation, the command that judges its smallest history separately. */
+export function pageOf(
+  judgement: Judgement,
+  explanations: readonly Explanation[],
+  alone: readonly (string | null)[],
+): Promise<string> {
+  const [explanation = null] = explanations;
   return documentOf(`${judgement.verdict}: ${judgement.manifest.name}`, [
     head(judgement, explanation),
-    explanation !== null && violationParts(judgement, explanation, alone),
+    guarantees(judgement),
+    explanations.map((it, at) => violationParts(judgement, it, alone[at]!)),
     <Charts history={judgement.history} />,
     <Section title="Recovery after each fault">{recoveries(judgement)}</Section>,
-    <Section title="Operations by outcome">{outcomes(judgement)}</Section>,
-    lanes(judgement, explanation),
+    <Section
+      title="Operations by outcome"
+      note="Most failures are correct answers: the workloads collide on purpose. An operation with an unknown result may have taken effect."
+    >
+      {outcomes(judgement)}
+    </Section>,
+    lanes(judgement, explanations),
     remarks(judgement, explanation),
   ]);
 }
 
 function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, explanation: Explanation | null) {
   const titles = {
-    valid: "Valid: everything that clients saw is as promised",
+    valid: `Valid under ${MODEL}`,
     violation: "Violation",
     unknown: `No verdict: ${doubts[0]?.reason}`,
   };
   // If the record is incomplete, that is the result, and violations are listed below it.
-  const violation = verdict === "unknown" ? undefined : explanation?.violation;
-  const title = violation === undefined ? titles[verdict] : `Violation of ${violation.property}: ${violation.anomaly}`;
+  const violation = verdict === "violation" ? explanation?.violation : undefined;
+  const title = violation === undefined ? titles[verdict] : `Violation of ${titleOf(violation)}`;
   const lead =
     violation?.summary ??
-    (verdict === "unknown" ? (doubts[0]?.summary ?? "") : "Both checkers found an order that explains every answer.");
+    (verdict === "unknown"
+      ? (doubts[0]?.summary ?? "")
+      : "There is an order of the operations that explains every answer.");
   const tiles: [string, string][] = [
     [whole(figures.operations), "operations"],
-    [`${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`, "answered · refused · unknown"],
+    [`${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`, "ok · failed · unknown"],
     [clock(history.endedAt), "long"],
     [whole(figures.faults), "faults"],
     [whole(figures.leaderChanges), "leader changes"],
-    [`${(figures.determinateShare * 100).toFixed(1)} %`, "determinate outside faults"],
-    [whole(figures.offeredPerSecond), "offered per second"],
+    [`${(figures.determinateShare * 100).toFixed(1)} %`, "with a known result, outside faults"],
+    [whole(figures.offeredPerSecond), "requests per second under load"],
   ];
   const box =
     logs === null
@@ -64,14 +79,38 @@ function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, 
   );
 }
 
+function guarantees(judgement: Judgement) {
+  return (
+    <Section title="What was checked" note={`The consistency model is ${MODEL}: ${MODEL_IN_WORDS}.`}>
+      <Table
+        head={["guarantee", "meaning", "checked on", "result"]}
+        rows={guaranteesOf(judgement).flatMap(({ heading, checked }) => [
+          { cells: ["", heading, "", ""], class: "heading" },
+          ...checked.map((it) => ({
+            cells: [it.name, it.statement, it.evidence, it.result],
+            class: it.isBroken ? "guarantee broken" : "guarantee",
+          })),
+        ])}
+      />
+    </Section>
+  );
+}
+
 function violationParts(judgement: Judgement, explanation: Explanation, alone: string | null) {
   const { violation, minimal, story, why } = explanation;
-  const what = <Story story={story} expected={violation.expected} actual={violation.actual} />;
+  const what = (
+    <Story
+      title={`What happened: ${violation.anomaly}`}
+      story={story}
+      expected={violation.expected}
+      actual={violation.actual}
+    />
+  );
   // No client operation is involved: traces, logs, or a server that ended by itself.
   if (minimal.ops.length === 0) return [what];
   const total = judgement.history.operations.count;
-  const how = minimal.shown
-    ? `Of ${whole(total)} operations these ${minimal.ops.length} suffice: judged alone they are refused for the same reason.`
+  const how = minimal.proof
+    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ${minimal.ops.length} are drawn. They include every write that can bear on the marked answer, so it is wrong whatever the others did.`
     : `Of ${whole(total)} operations these ${minimal.ops.length} are concerned. What is wrong with them is seen only beside the servers' logs, or all that came before.`;
   const names = ["client", "asked", "answer", "zxid", "server", "asked at", "answered at", "lines of history.jsonl"];
   return [
@@ -101,24 +140,26 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
 /** The time without writes during each fault, and the time to regain the throughput after it. */
 function recoveries({ history, figures }: Judgement) {
   const known = new Map(figures.recoveriesMs.map(({ fault, ms }) => [fault, ms]));
-  const rows = bandsOf(history).map(({ fault, nemesis, from, to }, at) => {
+  const rows = bandsOf(history).map(({ fault, nemesis, detail, from, to }, at) => {
     const stalledMs = figures.withoutWritesMs[at]?.ms ?? null;
     const ms = known.get(`${fault} (${nemesis})`);
     const took =
       ms === undefined ? (
-        "not seen before the next fault"
+        "too little time to tell"
       ) : ms === null ? (
-        <b class="bad">never</b>
+        <b class="bad">not before the next fault or the end</b>
       ) : (
         `${(ms / 1000).toFixed(1)} s`
       );
     const lasted = to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
-    return { cells: [fault, clock(from), lasted, stalledMs === null ? "–" : `${whole(stalledMs)} ms`, took] };
+    return {
+      cells: [`${fault}: ${detail}`, clock(from), lasted, stalledMs === null ? "–" : `${whole(stalledMs)} ms`, took],
+    };
   });
   if (rows.length === 0) return <p>There was no fault.</p>;
   return (
     <Table
-      head={["fault", "at", "lasted", "without writes", "throughput regained after"]}
+      head={["fault", "at", "lasted", "longest time without a write", "80 % of the throughput, after its end"]}
       rows={rows}
       numbersFrom={3}
     />
@@ -126,20 +167,33 @@ function recoveries({ history, figures }: Judgement) {
 }
 
 function outcomes({ history: { operations } }: Judgement) {
-  const counts = OPS.map(() => [0, 0, 0]);
-  for (let i = 0; i < operations.count; i++) counts[operations.op[i]!]![operations.outcome[i]!]!++;
-  const rows = OPS.flatMap((name, op) => {
-    const [info, ok, fail] = counts[op] as [number, number, number];
-    return info + ok + fail === 0 ? [] : { cells: [name, ...[ok, fail, info].map(whole)] };
+  const { count, op, outcome, err } = operations;
+  const reasonOf = (i: number) =>
+    `${err[i] || "no answer"}${outcome[i] === Outcome.fail && !operations.isAnswered(i) ? " (never sent)" : ""}`;
+  const counts = rollup(
+    range(count),
+    ({ length }) => length,
+    (i) => op[i],
+    (i) => outcome[i],
+    reasonOf,
+  );
+  const rows = OPS.flatMap((name, code) => {
+    const [info, ok, fail] = Object.values(Outcome).map((it) => [...(counts.get(code)?.get(it) ?? [])]);
+    const reasons = [fail!, info!].map((list) => list.map(([reason, times]) => `${whole(times)} ${reason}`).join(", "));
+    const totals = [ok!, fail!, info!].map((list) => whole(sum(list, ([, times]) => times)));
+    return counts.has(code) ? { cells: [name, ...reasons, ...totals] } : [];
   });
-  return <Table head={["operation", "answered", "refused", "unknown"]} rows={rows} numbersFrom={1} />;
+  return (
+    <Table
+      head={["operation", "why it failed", "why its result is unknown", "ok", "failed", "unknown"]}
+      rows={rows}
+      numbersFrom={3}
+    />
+  );
 }
 
-function lanes(judgement: Judgement, explanation: Explanation | null) {
-  const few = explanation?.minimal.ops ?? [];
-  const { invoked } = judgement.history.operations;
-  const culprit = explanation?.seen.ops[0] ?? few.at(-1);
-  const data = lanesOf(judgement, few, culprit === undefined ? null : invoked[culprit]!);
+function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
+  const data = lanesOf(judgement, explanations);
   const servers = judgement.manifest.servers.map((id) => [`server ${id}`, `var(--server${id % 6})`] as const);
   return (
     <Lanes
@@ -147,7 +201,9 @@ function lanes(judgement: Judgement, explanation: Explanation | null) {
       title="Every client's operations, to scale"
       about="The line under a client's operations is the server it is connected to; dots are watch events, with a line from their cause."
       legend={[["fault", "var(--band)"], ...servers]}
-      home={few.length > 0 ? "the violation" : "the first fault"}
+      home={
+        explanations[0]?.minimal.ops.length ? "the violation" : data.bands.length > 0 ? "the first fault" : "the start"
+      }
     />
   );
 }
@@ -157,12 +213,12 @@ function remarks({ violations, doubts, remarks: said, history }: Judgement, expl
   const items = [
     ...doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
     ...said,
-    ...others.slice(0, MAX_OTHERS).map(({ property, anomaly, summary, ops }) => (
+    ...others.slice(0, MAX_OTHERS).map((other) => (
       <details>
-        <summary>{`${property}: ${anomaly}`}</summary>
-        {summary}
+        <summary>{titleOf(other)}</summary>
+        {other.summary}
         <ul>
-          {ops.slice(0, 4).map((i) => (
+          {other.ops.slice(0, 4).map((i) => (
             <li>{describeOp(history.operations, i)}</li>
           ))}
         </ul>

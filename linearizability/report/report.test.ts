@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
 import { checkRun, type Judgement } from "../checker/check-run.ts";
-import { figuresOf } from "../checker/floors.ts";
+import { figuresOf } from "../checker/figures.ts";
 import { play, type Twin } from "../checker/self-test/script.ts";
 import type { Violation } from "../checker/violation.ts";
 import type { RunManifest } from "../history/format.ts";
@@ -56,6 +56,7 @@ async function report(
   const took = { ...verdict.took, read: 0 };
   const judgement: Judgement = {
     ...verdict,
+    ...(beside.length > 0 && { verdict: "violation" }),
     violations: [...verdict.violations, ...beside],
     manifest: MANIFEST,
     history,
@@ -80,11 +81,11 @@ async function report(
 test("a violation is explained by the few operations that show it", async () => {
   const { page, story, data, files, alone } = await report("bad");
   expect(files).toEqual(["index.html", "report.json", "smallest.jsonl", "story.txt"]);
-  expect(page).toContain("Violation of C8 sync: stale read after sync");
+  expect(page).toContain("Violation of read after sync: stale read after sync");
   expect(page).toContain(`class="bar ok culprit"`);
   const lines = story.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(12);
-  expect(lines[0]).toBe("C8 sync: stale read after sync.");
+  expect(lines[0]).toBe("read after sync: stale read after sync.");
   expect(story).toContain("← this one cannot be");
   expect(story).toContain("kill-leader");
   // Each command is at the end of its line, so that it can be copied.
@@ -118,7 +119,7 @@ test("a violation that is not visible in operations is explained without them", 
     zxid: -1,
   };
   const { page, story, data } = await report("legal", [strayed]);
-  expect(page).toContain("Violation of I8 log continuity: gap in a log");
+  expect(page).toContain("Violation of atomic broadcast: gap in a log");
   expect(page).not.toContain("The smallest history");
   expect(story).toContain("It shows in nothing that a client did");
   expect(data["explanation"]).toMatchObject({ smallest: [] });
@@ -127,7 +128,7 @@ test("a violation that is not visible in operations is explained without them", 
 test("a valid run also has a page", async () => {
   const { page, story, data, files } = await report("legal");
   expect(files).toEqual(["index.html", "report.json", "story.txt"]);
-  expect(page).toContain("Valid: everything that clients saw is as promised");
+  expect(page).toContain("Valid under ordered sequential consistency");
   expect(page).toContain("Operations per second");
   expect(story).toContain("a story: valid.");
   expect(data["explanation"]).toBeNull();

@@ -10,7 +10,7 @@ const OUTCOME_NAMES = { [Outcome.ok]: "ok", [Outcome.fail]: "fail", [Outcome.inf
 
 /** Moments are line numbers of the history. */
 export function drawingOf({ history: { operations } }: Judgement, explanation: Explanation): Drawing {
-  const { minimal, seen, order } = explanation;
+  const { minimal, violation, order } = explanation;
   const { ops } = minimal;
   const procs = [...new Set(ops.map((i) => operations.proc[i]!))].sort((a, b) => a - b);
   const moments = new Map<number, string>();
@@ -36,7 +36,7 @@ export function drawingOf({ history: { operations } }: Judgement, explanation: E
       from: operations.invokeLine[op]!,
       to: answered ? operations.completeLine[op]! : null,
       outcome: OUTCOME_NAMES[operations.outcome[op] as 0],
-      isCulprit: op === seen.ops[0],
+      isCulprit: op === violation.ops[0],
       place: at < 0 ? undefined : order[at]!.fits ? at + 1 : null,
       labels: [
         describeRequest(operations, op),
@@ -53,7 +53,7 @@ export function drawingOf({ history: { operations } }: Judgement, explanation: E
       lane: procs.indexOf(proc),
       at: line,
       name: `event ${type} ${path}`,
-      isCulprit: line === seen.line,
+      isCulprit: line === violation.line,
       cause: ops.findIndex((op) => operations.zxid[op] === zxid && operations.proc[op] !== proc),
     };
   });

@@ -14,7 +14,8 @@ pre { margin: 0; white-space: pre-wrap; background: var(--ink); color: #e6ebf0; 
 .tiles b { display: block; color: var(--ink); font-size: 21px; line-height: 1.3; }
 .versus div { margin-top: 14px; border: 1px solid var(--line); border-top: 4px solid var(--ok); border-radius: 6px; padding: 8px 14px; overflow-wrap: anywhere; }
 .versus div + div { border-top-color: var(--bad); } .versus span { color: var(--soft); font-size: 13px; display: block; }
-tr.culprit td { background: #fbe9e7; font-weight: 600; }
+tr.heading td { font-weight: 700; background: var(--paper); } tr.guarantee td:nth-child(odd) { white-space: nowrap; } select { font: inherit; max-width: 420px; }
+tr.culprit td, tr.broken td { background: #fbe9e7; font-weight: 600; }
 .small-diagram, .lanes { fill: var(--ink); font-size: 12px; }
 text.tick, text.label, text.small { fill: var(--soft); font-size: 11px; } text.tick { text-anchor: middle; } text.label { text-anchor: end; }
 text.client, text.request { font-weight: 600; } text.bandname { fill: #96483b; font-size: 11px; } text.words { font-size: 10px; fill: #fff; pointer-events: none; }
@@ -24,7 +25,7 @@ rect.bar.culprit { fill: #fbe1dd; stroke: var(--bad); stroke-width: 3; } text.pl
 .event, marker { fill: var(--event); font-size: 11px; } circle.culprit { fill: var(--bad); }
 line.arrow { stroke: var(--event); stroke-width: 1.2; opacity: .8; } line.arrow.faint { opacity: .25; stroke-width: .8; }
 rect.op { opacity: .9; } rect.op.few { stroke: var(--bad); stroke-width: 2; opacity: 1; }
-rect.density { fill: #9fb3c8; } rect.drawn { fill: none; stroke: var(--soft); stroke-dasharray: 3 3; } rect.view { fill: #2a6f9722; stroke: var(--blue); }
+rect.density { fill: #9fb3c8; } rect.view { fill: #2a6f9722; stroke: var(--blue); }
 .controls { display: flex; gap: 8px; align-items: center; margin: 8px 0 6px; font-size: 13px; } output { color: var(--soft); margin-left: auto; }
 button { font: inherit; border: 1px solid #c9d1da; background: #fff; border-radius: 5px; padding: 3px 12px; cursor: pointer; }
 .lanes { cursor: grab; touch-action: none; user-select: none; border-top: 1px solid var(--line); } .strip { cursor: pointer; }

@@ -1,20 +1,25 @@
 /** `npm run faults`: injects faults into ensembles of real processes and records what clients see. */
+import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
-import { type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { compare } from "../calm/compare.ts";
-import type { Cluster } from "../cluster/cluster.ts";
+import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
+import { quoted } from "../cluster/shell.ts";
+import type { Testbed } from "../cluster/testbed.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
+import { readHistoryFile } from "../history/read-history.ts";
+import { openRun } from "../history/run-folder.ts";
 import { command, comparisonOf, folderName, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { Recorder } from "./recorder.ts";
 import { type RunResult, run } from "./run.ts";
-import { rounded } from "./tally.ts";
 import type { RunPlan } from "./tiers.ts";
 
 /** 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or the tools failed. */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const BATCH = randomUUID();
 
 async function main(options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
@@ -26,11 +31,12 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
     for (const name of SIGNALS) process.on(name, () => process.exit(EXIT.interrupted));
     return EXIT[await compare(comparisonOf(options, options.compare), (line) => process.stdout.write(`${line}\n`))];
   }
-  const plans = plansOf(options);
+  const plans = await plansOf(options);
   const interruption = new AbortController();
   for (const name of SIGNALS) {
     process.on(name, () => {
-      if (!interruption.signal.aborted) process.stdout.write(`\n${name}: every process that was started is ended.\n`);
+      if (!interruption.signal.aborted)
+        process.stdout.write(`\n${name}: faults are healed, and what the run has started or created is removed.\n`);
       interruption.abort();
     });
   }
@@ -48,42 +54,38 @@ async function one(plan: RunPlan, out: string, title: string, signal: AbortSigna
   const progress = new Progress();
   progress.say(`${title}${plan.command}`);
   progress.say(`folder: ${relative(process.cwd(), directory)}`);
-  const started = (recorder: Recorder, cluster: Cluster): void => progress.watch(recorder, cluster);
+  const started = (recorder: Recorder, cluster: Testbed): void => progress.watch(recorder, cluster);
   let result: RunResult;
   try {
-    result = await run({ plan, directory, signal, say: (text) => progress.say(text), started });
+    result = await run({ plan, batch: BATCH, directory, signal, say: (text) => progress.say(text), started });
   } catch (error) {
     progress.end();
     if (signal.aborted) return EXIT.interrupted;
+    if (error instanceof UsageError) throw error;
     process.stdout.write(`The run broke off: ${(error as Error).stack ?? error}\n`);
     return EXIT.invalid;
   }
   progress.end();
-  const { findings, missing, skipped, interrupted, counts, tally } = result;
+  const { findings, mishaps, skipped, interrupted } = result;
   if (interrupted) {
     process.stdout.write("Interrupted: the history has no end, so it is no evidence.\n");
     return EXIT.interrupted;
   }
-  const reached = tally.reached();
-  const record = { command: plan.command, counts, reached, findings, missing, skipped };
-  writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), record);
-  process.stdout.write(`${summary(result)}\n`);
-  if (findings.length > 0) return EXIT.found;
-  return missing.length > 0 ? EXIT.invalid : EXIT.fine;
-}
-
-function summary({ counts, tally, findings, missing }: RunResult): string {
-  const { leaderChanges, offeredPerSecond, determinateShare, recoveredShare } = tally.reached();
+  writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), { command: plan.command, findings, mishaps, skipped });
+  const { historyFile, manifest } = openRun(directory);
+  const history = readHistoryFile(historyFile);
+  const figures = figuresOf(history, manifest);
+  const doubts = [...mishaps, ...doubtsOf(history, manifest, figures).map(({ summary }) => summary)];
+  const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
   const lines = [
-    `${counts.invoked} operations (${counts.ok} ok, ${counts.fail} failed, ${counts.info} unknown), ${counts.events} watch events, ` +
-      `${counts.expired} sessions expired`,
-    `${leaderChanges} leader changes, ${offeredPerSecond} operations/s offered, ${rounded(determinateShare)} determinate outside ` +
-      `faults, ${rounded(recoveredShare)} of the throughput regained`,
+    describeFigures(figures),
     ...findings.map((finding) => `FOUND: ${finding}`),
-    ...missing.map((floor) => `INVALID: ${floor}`),
+    ...doubts.map((doubt) => `The run cannot show that all is well: ${doubt}`),
+    `Now: npm run check:linearizability${under}`,
   ];
-  if (findings.length === 0 && missing.length === 0) lines.push("The run counts. Now: npm run check:linearizability");
-  return lines.join("\n");
+  process.stdout.write(`${lines.join("\n")}\n`);
+  if (findings.length > 0 && mishaps.length === 0) return EXIT.found;
+  return doubts.length > 0 ? EXIT.invalid : EXIT.fine;
 }
 
 await runTool(command, main);

@@ -1,14 +1,16 @@
 /** The command line of `npm run faults`. */
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
-import { atLeast, commandLine, integer, type OptionsOf } from "../../src/cli/command-line.ts";
+import { atLeast, commaList, commandLine, integer, type OptionsOf, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import type { ComparisonPlan } from "../calm/compare.ts";
 import { SCENARIOS } from "../calm/scenarios.ts";
-import { isBuild } from "../cluster/launch.ts";
+import { adapterLacks } from "../cluster/given/adapter.ts";
+import { givenOf } from "../cluster/given/options.ts";
+import { SYSTEM_OPTIONS, systemOf } from "../cluster/system.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { planRun, type RunPlan, TIERS, type Tier, tierPlans } from "./tiers.ts";
+import { planRun, type RunPlan, strikesIn, TIERS, type Tier, tierPlans } from "./tiers.ts";
 
 interface Described {
   readonly name: string;
@@ -22,7 +24,7 @@ const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name
 export const command = commandLine(
   "npm run faults --",
   `Runs an ensemble of real processes under load, injects faults, and records what clients saw in runs/<time>-<seed>.
-  Check the record with: npm run check:linearizability`,
+  Check the record with: npm run check:linearizability. For your own ensemble, see docs/check-your-ensemble.md.`,
 )
   .addOption(
     new Option("--tier <name>", "a set of runs")
@@ -32,10 +34,6 @@ export const command = commandLine(
   )
   .option("--seed <n>", "repeats the schedule of an earlier run", integer(0))
   .option("--load <x>", "multiplies the rate of every workload", atLeast(0.01), 1)
-  .addOption(
-    new Option("--peer <system>", "the servers to test").choices(["zoetrope", "zookeeper"]).default("zoetrope"),
-  )
-  .option("--server-build <dir>", "tests another build, such as an earlier one or one with a planted fault", buildIn)
   .option("--out <dir>", "directory for the run folders", "runs")
   .option("--list", "shows the names of workloads, nemeses and scenarios")
   .addOption(
@@ -45,7 +43,7 @@ export const command = commandLine(
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")
-      .conflicts(["tier", "peer", "load", "workload", "nemesis"]),
+      .conflicts(["tier", "peer", "command", "image", "connect", "load", "workload", "nemesis"]),
   )
   .optionsGroup("One run instead of a tier:")
   .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), ["register", "pipeline", "watch"])
@@ -57,15 +55,44 @@ export const command = commandLine(
   )
   .option("--seconds <n>", "length of the load phase", atLeast(1), 60)
   .option("--servers <n>", "number of servers, such as 3 or 5", integer(1), 3)
+  .optionsGroup("Other servers, which it configures and starts:")
+  .addOption(SYSTEM_OPTIONS.peer)
+  .addOption(SYSTEM_OPTIONS.command)
+  .addOption(SYSTEM_OPTIONS.image)
+  .addOption(SYSTEM_OPTIONS.serverBuild)
+  .optionsGroup("An ensemble that runs already; in commands, {id}, {host} and {port} stand for the server:")
+  .addOption(
+    new Option(
+      "--connect <string>",
+      "works there below one new znode, removes it, and injects faults only with --nemesis",
+    ).conflicts([...Object.keys(SYSTEM_OPTIONS), "tier", "servers"]),
+  )
+  .option("--stop <command>", "ends a server, best with SIGKILL")
+  .option("--start <command>", "starts it again, and returns")
+  .option("--pause <command>", "freezes a server")
+  .option("--resume <command>", "lets it go on")
+  .option("--isolate <command>", "cuts a server off from the others")
+  .option("--rejoin <command>", "connects it again")
+  .option("--adapter <file>", "a JavaScript module that exports some of these six as functions")
+  .option("--containers <a,b>", "the servers' containers, which podman or docker then stops and pauses", commaList)
+  .option("--data-dirs <a,b>", "the servers' data, from which the logs are copied as witnesses", commaList)
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);
 
-export function plansOf(options: OptionsOf<typeof command>): readonly RunPlan[] {
-  const { seed = anySeed(), load, peer, serverBuild = null } = options;
-  const subject = { seed, load, kind: peer === "zookeeper" ? "apache" : peer, serverBuild } as const;
-  if (SINGLE_RUN.every((name) => command.getOptionValueSource(name) === "default"))
-    return tierPlans(options.tier, subject);
-  const { servers, seconds, workload: workloads, nemesis: nemeses } = options;
-  return [planRun({ ...subject, servers, seconds, workloads, nemeses })];
+/** @throws UsageError */
+export async function plansOf(options: OptionsOf<typeof command>): Promise<readonly RunPlan[]> {
+  const { seed = anySeed(), load, seconds, workload: workloads } = options;
+  const isDefault = (name: string) => command.getOptionValueSource(name) === "default";
+  const given = await givenOf(options);
+  const subject = { seed, load, system: given ?? systemOf(options) };
+  if (given === null && SINGLE_RUN.every(isDefault)) return tierPlans(options.tier, subject);
+  const nemeses = given !== null && isDefault("nemesis") ? [NONE] : options.nemesis;
+  for (const name of nemeses.filter((it) => it !== NONE && it !== EVERYTHING)) {
+    const reason = given && adapterLacks(given.adapter, name);
+    if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
+    if (strikesIn(seconds) < 1)
+      throw new UsageError(`No fault fits into ${seconds} seconds. Ask for 20 or more, or for --nemesis none.`);
+  }
+  return [planRun({ ...subject, servers: given?.addresses.length ?? options.servers, seconds, workloads, nemeses })];
 }
 
 export function comparisonOf(options: OptionsOf<typeof command>, names: readonly string[]): ComparisonPlan {
@@ -90,11 +117,6 @@ export function list(): string {
 function tableOf(items: readonly Described[]): string {
   const rows = items.map(({ name, about }) => [name, about]);
   return formatTable(rows, { indent: 2 }).join("\n");
-}
-
-function buildIn(directory: string): string {
-  if (isBuild(directory)) return resolve(directory);
-  throw new InvalidArgumentError("There is no build of a server: make one with tsc -p tsconfig.build.json --outDir.");
 }
 
 /** Parser of a list of these names, or "all". */

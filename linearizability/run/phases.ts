@@ -1,15 +1,19 @@
 /** The phases of every run, on processes and in the simulator: load with faults, load without them, final reads. */
-import type { Testbed } from "../cluster/testbed.ts";
+
+import { UsageError } from "../../src/cli/command-line.ts";
+import { messageOf } from "../../src/common/errors.ts";
+import type { Sandbox, Testbed } from "../cluster/testbed.ts";
 import { vanishing } from "../workloads/vanishing.ts";
 import { type Workload, WorkloadContext, type WorkloadContextOptions } from "../workloads/workload-context.ts";
 import { finalPhase } from "./final-phase.ts";
 import type { Recorder } from "./recorder.ts";
 
-const SERVING_WITHIN_MS = 40_000;
+export const SERVING_WITHIN_MS = 40_000;
 const SETTLED_WITHIN_MS = 30_000;
 const LOOKED_AT_EVERY_MS = 500;
 
-export interface Phases extends Pick<WorkloadContextOptions, "seed" | "load" | "leastPerSecond" | "sessionMs"> {
+export interface Phases
+  extends Pick<WorkloadContextOptions, "seed" | "load" | "leastPerSecond" | "sessionMs" | "missingRequests"> {
   readonly cluster: Testbed;
   readonly recorder: Recorder;
   readonly workloads: readonly Workload[];
@@ -22,6 +26,26 @@ export interface Phases extends Pick<WorkloadContextOptions, "seed" | "load" | "
   /** Interrupts the run. */
   readonly signal: AbortSignal;
   say(text: string): void;
+}
+
+/** The history has this create too, so that it can be judged by itself. @throws UsageError */
+async function createRoot(
+  { chroot, root }: Sandbox,
+  context: WorkloadContext,
+  { cluster, say }: Phases,
+): Promise<void> {
+  for (const [at, { address, to }] of cluster.network.clientLinks.entries()) {
+    const client = context.open(context.random("root"), { addresses: address, isOutside: true });
+    const { zk } = client;
+    const problem = await (at === 0 ? zk.create(root) : zk.setData(root, null)).then(() => null, messageOf);
+    await context.close(client);
+    if (problem === null) continue;
+    if (at > 0) throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
+    throw new UsageError(
+      `${chroot}${root} cannot be created: ${problem}. End the connect string with a znode below which anybody may create.`,
+    );
+  }
+  say(`all work is below ${chroot}${root}`);
 }
 
 /** @returns sentences about problems that no fault explains */
@@ -48,6 +72,8 @@ export async function runPhases(phases: Phases): Promise<string[]> {
     addresses: (await cluster.network.openClientLinks()).addresses,
   });
   signal.addEventListener("abort", () => context.stop(), { once: true });
+  if (signal.aborted) return findings;
+  if (cluster.sandbox !== undefined) await createRoot(cluster.sandbox, context, phases);
   const first = context.open(context.random("set up"));
   for (const workload of workloads) await workload.setUp(context, first);
   await context.close(first);

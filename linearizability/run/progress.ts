@@ -1,5 +1,5 @@
 /** Progress of a run: one line that is updated on a terminal, or a line every few seconds elsewhere. */
-import type { Cluster } from "../cluster/cluster.ts";
+import type { Testbed } from "../cluster/testbed.ts";
 import type { Recorder } from "./recorder.ts";
 
 const TERMINAL_MS = 500;
@@ -18,7 +18,7 @@ export class Progress {
     process.stdout.write(`${seconds.padStart(6)}s  ${text}\n`);
   }
 
-  watch(recorder: Recorder, cluster: Cluster): void {
+  watch(recorder: Recorder, cluster: Testbed): void {
     this.#timer = setInterval(() => this.#show(recorder, cluster), this.#terminal ? TERMINAL_MS : PLAIN_MS);
   }
 
@@ -27,10 +27,10 @@ export class Progress {
     this.#clear();
   }
 
-  #show({ counts, tally }: Recorder, cluster: Cluster): void {
+  #show({ counts, tally }: Recorder, cluster: Testbed): void {
     const servers = cluster.servers.map((member) => {
       if (!member.running) return `${member.id}:down`;
-      return `${member.id}:${member.paused ? "paused" : cluster.role(member)}`;
+      return `${member.id}:${member.healthy ? cluster.role(member) : "paused"}`;
     });
     const text =
       `${counts.invoked} operations, ${Math.round(tally.throughput)}/s answered, ${counts.info} unknown, ` +

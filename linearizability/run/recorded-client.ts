@@ -30,7 +30,9 @@ export interface RecordedClientOptions {
   readonly timeoutMs: number;
   readonly random: Random;
   readonly readOnly: boolean;
-  readonly cluster: Pick<Testbed, "network" | "clientWorld">;
+  readonly cluster: Pick<Testbed, "network" | "clientWorld" | "sandbox">;
+  /** Whether it works above the root of the sandbox. */
+  readonly isOutside?: boolean;
 }
 
 /** The call in progress: the observer is notified of its request before the call returns. */
@@ -92,6 +94,8 @@ export class RecordedClient {
   #failed: Call | null = null;
   /** The operation whose reply has arrived last. */
   #answered: Pending | null = null;
+  /** The history has this before each of the client's paths. */
+  readonly #root: string;
   #server = 0;
   #vanished = false;
   /** The invalid answer that the client has just reported, if any. */
@@ -99,6 +103,8 @@ export class RecordedClient {
 
   constructor(options: RecordedClientOptions) {
     const { recorder, addresses, timeoutMs, random, readOnly, cluster } = options;
+    const { chroot = "", root = "" } = cluster.sandbox ?? {};
+    this.#root = options.isOutside ? "" : root;
     this.#recorder = recorder;
     this.#serverOf = (address) => cluster.network.serverOf(address);
     this.proc = recorder.nextProc();
@@ -116,7 +122,7 @@ export class RecordedClient {
     };
     // A lane of the history is one session, and the checker holds the servers to what they say of its expiry.
     const oneSession = { renewSession: false, localExpiry: false };
-    this.zk = connect(addresses, {
+    this.zk = connect(addresses + chroot + this.#root, {
       ...oneSession,
       sessionTimeoutMs: timeoutMs,
       readOnly,
@@ -193,7 +199,7 @@ export class RecordedClient {
     else waiting.push(pending);
     if (own === undefined) call!.pending = pending;
     const where = this.#where({ sessionId, generation, server });
-    this.#recorder.write({ kind: "invoke", t, id, xid, ...where, op: name, args });
+    this.#recorder.write({ kind: "invoke", t, id, xid, ...where, op: name, args: below(this.#root, args) });
   }
 
   #replied({ xid, sessionId, generation, server, err, zxid }: ReplyInfo): void {
@@ -220,7 +226,7 @@ export class RecordedClient {
       return;
     }
     const fill = this.#recorder.reserve();
-    const ok = (res: Result): void => fill({ kind: "ok", ...completion, ...answered, res });
+    const ok = (res: Result): void => fill({ kind: "ok", ...completion, ...answered, res: below(this.#root, res) });
     if (pending.own) return ok({});
     this.#answered = pending;
     pending.fill = (outcome) => {
@@ -234,7 +240,14 @@ export class RecordedClient {
     const type = EVENTS[event.type];
     if (type === undefined || event.path === null) return;
     const where = this.#where(connection);
-    this.#recorder.write({ kind: "event", t: this.#recorder.now(), ...where, type, path: event.path, zxid });
+    this.#recorder.write({
+      kind: "event",
+      t: this.#recorder.now(),
+      ...where,
+      type,
+      ...below(this.#root, { path: event.path }),
+      zxid,
+    });
   }
 
   #stateChanged(state: string, connection: ConnectionInfo): void {
@@ -258,6 +271,12 @@ export class RecordedClient {
     const session = formatSessionId(sessionId);
     return { proc: this.proc, session, conn: generation, server: server === "" ? 0 : this.#server };
   }
+}
+
+/** Puts `root` before each field `path`, at any depth. */
+function below<T>(root: string, value: T): T {
+  if (root === "") return value;
+  return JSON.parse(JSON.stringify(value), (key, field) => (key === "path" ? root + field.replace(/^\/$/, "") : field));
 }
 
 function errorName(code: number): string {

@@ -1,23 +1,25 @@
-/** One run: starts an ensemble, applies load, injects faults, and writes the run folder. */
+/** One run: starts an ensemble or takes a given one, applies load, injects faults, and writes the run folder. */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 import { processesLack } from "../cluster/disk/process-disks.ts";
-import { apacheVersion } from "../cluster/installed.ts";
-import { REAL_TIME } from "../cluster/testbed.ts";
+import { adapterLacks } from "../cluster/given/adapter.ts";
+import { GivenEnsemble } from "../cluster/given/given-ensemble.ts";
+import { type OptionalRequest, requestsMissingAt } from "../cluster/survey.ts";
+import { REAL_TIME, type Testbed } from "../cluster/testbed.ts";
 import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
-import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest, type ServerLine } from "../history/format.ts";
+import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest } from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
 import { attemptStrike, everything, type Strike } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import type { WorkloadContext } from "../workloads/workload-context.ts";
-import { runPhases } from "./phases.ts";
+import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
+import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { Recorder } from "./recorder.ts";
-import type { Tally } from "./tally.ts";
 import { QUIET_MS, type RunPlan } from "./tiers.ts";
 
 /**
@@ -30,79 +32,82 @@ const FLUSH_MS = 100;
 
 export interface RunOptions {
   readonly plan: RunPlan;
+  readonly batch?: string;
   /** The run folder, which is created here. */
   readonly directory: string;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
   /** Called when recording has started. */
-  readonly started: (recorder: Recorder, cluster: Cluster) => void;
+  readonly started: (recorder: Recorder, cluster: Testbed) => void;
 }
 
 export interface RunResult {
-  readonly tally: Tally;
-  readonly counts: Recorder["counts"];
   /**
    * Sentences about problems that no fault explains: a server that ended, did not come back, or has a different tree.
    */
   readonly findings: readonly string[];
-  /** Floors that were not reached. */
-  readonly missing: readonly string[];
+  /** Sentences about failures of the adapter, or of the cleanup. */
+  readonly mishaps: readonly string[];
   readonly skipped: readonly string[];
   readonly interrupted: boolean;
 }
 
+/** @throws UsageError if the servers do not begin to serve, or can run none of the workloads */
 export async function run(options: RunOptions): Promise<RunResult> {
   const { plan, directory, signal, say } = options;
-  mkdirSync(directory, { recursive: true });
-  const { nemeses, skipped } = chosen(plan);
-  for (const one of skipped) say(`skipped: ${one}`);
-  const workloads = WORKLOADS.filter(({ name }) => plan.workloads.includes(name));
-  const settings: Settings = Object.assign({}, ...[...workloads, ...nemeses].map((one) => one.settings ?? {}));
-  writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, settings));
+  const { system } = plan;
   const recorder = new Recorder(REAL_TIME);
+  const skipped: string[] = [];
+  const isPossible = (name: string, reason: string | null): boolean => {
+    if (reason === null) return true;
+    const detail = `${name}: ${reason}`;
+    say(`skipped: ${detail}`);
+    recorder.fault({ fault: `skipped#${skipped.push(detail)}`, nemesis: name, action: "skipped", targets: [], detail });
+    return false;
+  };
+  const nemeses = askedNemeses(plan).filter((it) => isPossible(it.name, nemesisLacks(it, plan)));
+  const asked = WORKLOADS.filter(
+    (it) => plan.workloads.includes(it.name) && isPossible(it.name, it.lacks?.(system.kind) ?? null),
+  );
+  const settings: Settings = Object.assign({}, ...[...asked, ...nemeses].map((one) => one.settings ?? {}));
   const flush = (): void => {
     const lines = recorder.take().map((line) => `${JSON.stringify(line)}\n`);
     appendFileSync(join(directory, HISTORY_FILE), lines.join(""));
   };
-  for (const [index, detail] of skipped.entries()) {
-    const nemesis = detail.slice(0, detail.indexOf(":"));
-    recorder.fault({ fault: `skipped#${index + 1}`, nemesis, action: "skipped", targets: [], detail });
-  }
-  const server = (id: number, state: ServerLine["state"], more: Partial<ServerLine> = {}): void =>
-    recorder.server({ server: id, state, ...more });
   const random = Random.of(plan.seed, "nemesis");
-  const cluster = await Cluster.start({
-    kind: plan.kind,
-    serverBuild: plan.serverBuild,
-    servers: plan.servers,
-    seed: plan.seed,
-    directory,
-    settings,
-    events: {
-      started: ({ id }) => server(id, "started"),
-      ended: ({ id }, how, expected) => server(id, expected ? "killed" : "exited", { detail: how }),
-      role: ({ id }, role, epoch) => server(id, role, epoch === null ? {} : { epoch }),
-    },
-    facilities: nemeses.flatMap(({ needs }) => needs ?? []),
-    prepare: (testbed) => {
-      for (const nemesis of nemeses) nemesis.prepare?.(testbed, random);
-    },
-  });
+  const cluster = await open(options, { recorder, random, nemeses }, settings);
+  const given = cluster instanceof GivenEnsemble ? cluster : null;
   let findings: string[];
   let interrupted = true;
-  const flushing = setInterval(flush, FLUSH_MS);
+  let flushing: NodeJS.Timeout | undefined;
   try {
     options.started(recorder, cluster);
+    await cluster.serves(SERVING_WITHIN_MS).catch(() => {
+      throw new UsageError(
+        `The servers do not begin to serve.${given ? "" : ` Their output is in ${directory}/servers/*/server.log.`}`,
+      );
+    });
+    const missingRequests =
+      system.kind === "zoetrope" ? new Set<OptionalRequest>() : await requestsMissingAt(cluster.addresses);
+    if (missingRequests.size > 0) say(`the servers do not have these requests: ${[...missingRequests].join(", ")}`);
+    const workloads = asked.filter(({ name, uses }) =>
+      isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
+    );
+    if (workloads.length === 0) throw new UsageError("None of these workloads can run on these servers.");
+    mkdirSync(directory, { recursive: true });
+    writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, given, settings, workloads));
+    flushing = setInterval(flush, FLUSH_MS);
     findings = await runPhases({
       ...plan,
-      ...{ cluster, recorder, workloads, signal, say },
-      leastPerSecond: LEAST_PER_SECOND * plan.load,
+      ...{ cluster, recorder, workloads, missingRequests, signal, say },
+      // A given ensemble gets no further clients when it is slow.
+      leastPerSecond: given ? 0 : LEAST_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
       faults: (context) => faults(options, { cluster, recorder, random, nemeses }, context),
     });
+    if (!signal.aborted) await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
     interrupted = signal.aborted;
-    if (!interrupted) await cluster.stopAll();
   } finally {
     await cluster[Symbol.asyncDispose]();
     clearInterval(flushing);
@@ -111,15 +116,35 @@ export async function run(options: RunOptions): Promise<RunResult> {
       recordLeftFiles(directory, cluster.ids);
       recorder.end();
     }
-    flush();
+    if (flushing !== undefined) flush();
   }
-  findings.push(...cluster.crashes);
-  const missing = recorder.tally.missing(plan.floors);
-  return { tally: recorder.tally, counts: recorder.counts, findings, missing, skipped, interrupted };
+  if (cluster instanceof Cluster) findings.push(...cluster.crashes);
+  return { findings, mishaps: given?.mishaps ?? [], skipped, interrupted };
+}
+
+function open(
+  { plan, directory, say }: RunOptions,
+  { recorder, random, nemeses }: Omit<Scene, "cluster">,
+  settings: Settings,
+) {
+  const { system, servers, seed } = plan;
+  const events: ClusterOptions["events"] = {
+    started: ({ id }) => recorder.server({ server: id, state: "started" }),
+    ended: ({ id }, detail, expected) => recorder.server({ server: id, state: expected ? "killed" : "exited", detail }),
+    role: ({ id }, state, epoch) => recorder.server({ server: id, state, ...(epoch !== null && { epoch }) }),
+  };
+  if (system.kind === "given") return GivenEnsemble.attach(system, { seed, directory, events, say });
+  return Cluster.start({
+    ...{ system, servers, seed, directory, settings, events },
+    facilities: nemeses.flatMap(({ needs }) => needs ?? []),
+    prepare: (testbed) => {
+      for (const nemesis of nemeses) nemesis.prepare?.(testbed, random);
+    },
+  });
 }
 
 interface Scene {
-  readonly cluster: Cluster;
+  readonly cluster: Testbed;
   readonly recorder: Recorder;
   readonly random: Random;
   readonly nemeses: readonly Nemesis[];
@@ -131,7 +156,8 @@ async function faults({ plan, say }: RunOptions, scene: Scene, workloadContext: 
   const strike: Strike = {
     random,
     get over() {
-      return !workloadContext.running;
+      // After a failed action, another fault could take the quorum from somebody's ensemble.
+      return !workloadContext.running || (cluster instanceof GivenEnsemble && cluster.mishaps.length > 0);
     },
     context: (nemesis) =>
       new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal: workloadContext.signal, say }),
@@ -153,19 +179,16 @@ async function faults({ plan, say }: RunOptions, scene: Scene, workloadContext: 
   await strike.rest(Math.max(0, untilMs - performance.now()));
 }
 
-/** The requested nemeses that can run here, and why the others cannot. */
-function chosen(plan: RunPlan): { readonly nemeses: readonly Nemesis[]; readonly skipped: readonly string[] } {
-  const all = plan.nemeses.includes(EVERYTHING);
-  const asked = NEMESES.filter(({ name }) => (all ? !NOT_TOGETHER.includes(name) : plan.nemeses.includes(name)));
-  const why = ({ needs, lacks }: Nemesis): string | null =>
-    (needs && processesLack(needs, plan.kind)) ?? lacks?.(plan) ?? null;
-  return {
-    nemeses: asked.filter((nemesis) => why(nemesis) === null),
-    skipped: asked.flatMap((nemesis) => {
-      const reason = why(nemesis);
-      return reason === null ? [] : [`${nemesis.name}: ${reason}`];
-    }),
-  };
+function askedNemeses({ nemeses }: RunPlan): Nemesis[] {
+  return NEMESES.filter(({ name }) =>
+    nemeses.includes(EVERYTHING) ? !NOT_TOGETHER.includes(name) : nemeses.includes(name),
+  );
+}
+
+/** Why a nemesis cannot run here; null if it can. */
+function nemesisLacks({ name, needs, lacks }: Nemesis, { system, servers }: RunPlan): string | null {
+  const ofSystem = system.kind === "given" ? adapterLacks(system.adapter, name) : needs && processesLack(needs, system);
+  return ofSystem ?? lacks?.({ kind: system.kind, servers }) ?? null;
 }
 
 /**
@@ -181,7 +204,13 @@ const NOT_TOGETHER: readonly string[] = [
   "reconfig",
 ];
 
-function manifest({ plan, directory }: RunOptions, settings: Settings): RunManifest {
+function manifest(
+  { plan, batch, directory }: RunOptions,
+  given: GivenEnsemble | null,
+  settings: Settings,
+  workloads: readonly Workload[],
+): RunManifest {
+  const { system } = plan;
   const juteMaxBuffer = settings["jute.maxbuffer"];
   return {
     format: "zoetrope-history",
@@ -189,14 +218,20 @@ function manifest({ plan, directory }: RunOptions, settings: Settings): RunManif
     name: directory.slice(directory.lastIndexOf("/") + 1),
     command: plan.command,
     seed: plan.seed,
-    box: plan.kind === "zoetrope" ? "white" : "black",
-    system: plan.kind === "zoetrope" ? "zoetrope" : `zookeeper ${apacheVersion ?? ""}`.trim(),
+    batch,
+    box: system.kind === "given" && system.dataDirs.length === 0 ? "black" : "white",
+    system: system.kind === "given" ? given!.name : system.name,
+    promises: system.kind === "zoetrope" ? "zoetrope" : "zookeeper",
     servers: Array.from({ length: plan.servers }, (_, index) => index + 1),
-    workloads: plan.workloads,
+    workloads: workloads.map(({ name }) => name),
     nemeses: plan.nemeses,
     tickTimeMs: TICK_MS,
+    // The settings of a given ensemble are not known.
+    ...(given && { root: given.sandbox.root, localSessions: true, tickTimeMs: 2000 }),
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
-    access: { skipAcl: settings["skipACL"] === "yes", enforceQuota: settings["enforceQuota"] === "true" },
+    ...(system.kind === "zoetrope" && {
+      access: { skipAcl: settings["skipACL"] === "yes", enforceQuota: settings["enforceQuota"] === "true" },
+    }),
     floors: plan.floors,
   };
 }

@@ -1,8 +1,9 @@
 /** The run and the checker require the same floors. */
 import { expect, test } from "vitest";
+import { systemOf } from "../cluster/system.ts";
 import { planRun, tierPlans } from "./tiers.ts";
 
-const subject = { seed: 1, load: 1, kind: "zoetrope", serverBuild: null } as const;
+const subject = { seed: 1, load: 1, system: systemOf({}) } as const;
 
 function floorOf(seconds: number, nemeses: readonly string[]): number | undefined {
   return planRun({ ...subject, servers: 3, seconds, workloads: ["register"], nemeses }).floors.leaderChanges;

@@ -1,13 +1,12 @@
-/** The runs of each tier, and what each must reach to count as evidence. */
-import type { ServerKind } from "../cluster/launch.ts";
+import type { Given } from "../cluster/given/given-ensemble.ts";
+import { argsOf, quoted } from "../cluster/shell.ts";
+import type { System } from "../cluster/system.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 
 export interface RunPlan {
   readonly seed: number;
-  readonly kind: ServerKind;
-  /** Directory of another build for the servers; null: the build that is running. */
-  readonly serverBuild: string | null;
+  readonly system: System | Given;
   readonly servers: number;
   readonly workloads: readonly string[];
   readonly nemeses: readonly string[];
@@ -53,7 +52,7 @@ const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader", "pause
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
 /** What a tier does not determine. */
-export type Subject = Pick<RunPlan, "seed" | "load" | "kind" | "serverBuild">;
+export type Subject = Pick<RunPlan, "seed" | "load" | "system">;
 
 interface Asked extends Subject {
   readonly servers: number;
@@ -98,29 +97,27 @@ const HEAL_MS = 8000;
 export const QUIET_MS = 5000;
 
 export function planRun(asked: Asked): RunPlan {
-  const { seed, load, kind, serverBuild, servers, seconds, workloads, nemeses } = asked;
-  const options = [
-    `--seed ${seed}`,
-    `--servers ${servers}`,
-    `--seconds ${seconds}`,
-    `--workload ${workloads.join(",")}`,
-    `--nemesis ${nemeses.length === 0 ? "none" : nemeses.join(",")}`,
-    ...(load === 1 ? [] : [`--load ${load}`]),
-    ...(kind === "zoetrope" ? [] : [`--peer ${kind}`]),
-    ...(serverBuild === null ? [] : [`--server-build ${serverBuild}`]),
-  ];
+  const { seed, load, system, servers, seconds, workloads: workload, nemeses: nemesis } = asked;
+  const options = argsOf({
+    seed,
+    servers: system.kind === "given" ? undefined : servers,
+    seconds,
+    workload,
+    nemesis,
+    load: load === 1 ? undefined : load,
+  });
   return {
     ...asked,
     holdMs: HOLD_MS,
     calmMs: CALM_MS,
     healMs: HEAL_MS,
     floors: floorsOf(asked),
-    command: `npm run faults -- ${options.join(" ")}`,
+    command: `npm run faults -- ${quoted(...options, ...system.args)}`,
   };
 }
 
 /** Number of strikes, each followed by a pause, that fit into a run. */
-function strikesIn(seconds: number): number {
+export function strikesIn(seconds: number): number {
   return Math.floor((seconds * 1000 - QUIET_MS) / (HOLD_MS + CALM_MS));
 }
 
@@ -130,7 +127,7 @@ function strikesIn(seconds: number): number {
  */
 const UNCERTAIN = ["sessions", "pipeline", "limits"];
 
-function floorsOf({ seconds, workloads, nemeses, load }: Asked): Floors {
+function floorsOf({ seconds, workloads, nemeses, load, system }: Asked): Floors {
   const everything = nemeses.includes(EVERYTHING);
   const leaderNemeses = nemeses.filter((name) =>
     NEMESES.some((one) => one.name === name && one.changesLeader === true),
@@ -139,6 +136,9 @@ function floorsOf({ seconds, workloads, nemeses, load }: Asked): Floors {
   const share = leaderNemeses.length / Math.max(1, nemeses.length);
   const expected = everything ? seconds / 60 : Math.floor(strikesIn(seconds) * share) - 1;
   const aimsAtLeaders = everything || leaderNemeses.length > 0;
+  // How fast another system works and recovers is its own affair.
+  if (system.kind !== "zoetrope")
+    return { completed: Math.ceil(10 * seconds * load), leaderChanges: Number(leaderNemeses.length > 0) };
   // Clients wait for each answer, so they send no requests while a fault stops the service.
   const calmShare = everything ? 0.4 : 1 - (strikesIn(seconds) * HOLD_MS) / (seconds * 1000);
   return {

@@ -366,7 +366,7 @@ class Simulation {
     const { violations, doubts } = checkHistory(historyOf(this.#recorder.take()), options);
     for (const { property, anomaly, summary } of causesFirst(violations))
       verdict.fail(property, `${anomaly}: ${summary}`);
-    for (const { reason, summary } of doubts) if (reason !== "budget") verdict.fail(`no verdict: ${reason}`, summary);
+    for (const { reason, summary } of doubts) if (reason !== "search too long") verdict.fail(`no verdict: ${reason}`, summary);
   }
 
   #checkTraces(): void {

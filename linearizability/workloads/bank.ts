@@ -14,6 +14,7 @@ const OPENING_BALANCE = 100;
 export const bank: Workload = {
   name: "bank",
   about: "transfers between eight accounts in transactions, and reads of all of them",
+  uses: "multi",
   perSecond: 260,
   async setUp(_stage, client) {
     await prepare(client, [[ROOT]]);

@@ -10,6 +10,7 @@ const USES = 150;
 export const containers: Workload = {
   name: "containers",
   about: "clients add and remove children of containers, and write nodes that have a short time to live",
+  uses: "createContainer",
   perSecond: 60,
   settings: { extendedTypesEnabled: "true", "znode.container.checkIntervalMs": "100" },
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
@@ -23,7 +24,8 @@ export const containers: Workload = {
           const child = `${path}/${random.below(2)}`;
           const actions = [
             () => zk.create(path, null, { container: true }),
-            () => zk.create(path, null, { ttlMs: random.int(50, 1000) }),
+            () =>
+              zk.create(path, null, context.has("createTTL") ? { ttlMs: random.int(50, 1000) } : { container: true }),
             () => zk.create(child, null, { ephemeral: random.chance(0.3) }),
             () => zk.delete(child),
             () => zk.setData(path, String(client.proc)),

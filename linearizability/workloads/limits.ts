@@ -33,6 +33,7 @@ export const limits: Workload = {
   about: "data, ACLs, multis and closing sessions with sizes around a low jute.maxbuffer",
   perSecond: 110,
   settings: { "jute.maxbuffer": String(JUTE_MAX_BUFFER) },
+  lacks: (kind) => (kind === "zoetrope" ? null : "it sets jute.maxbuffer in zoo.cfg"),
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const writers = several(WRITERS, (index) =>

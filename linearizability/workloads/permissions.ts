@@ -12,6 +12,7 @@ export const permissions: Workload = {
   about: "clients change ACLs while they read and write the same nodes, and fill a hard quota",
   perSecond: 3 * ACTORS * PER_SECOND,
   settings: { enforceQuota: "true" },
+  lacks: (kind) => (kind === "given" ? "it would write a quota below /zookeeper" : null),
   setUp: (_, client) =>
     prepare(client, [
       ...[GUARDED, `${GUARDED}/0`, `${GUARDED}/1`, LIMITED, QUOTA].map((path) => [path] as const),

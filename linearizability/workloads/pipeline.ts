@@ -15,6 +15,7 @@ const LOG = "log";
 export const pipeline: Workload = {
   name: "pipeline",
   about: "a hundred and more outstanding requests of every kind per session",
+  uses: "multi",
   perSecond: 400,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
   async run(context) {

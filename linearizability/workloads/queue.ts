@@ -10,6 +10,7 @@ const TAKEN_PER_SECOND = 24;
 export const queue: Workload = {
   name: "queue",
   about: "clients create sequential children and delete them in order",
+  uses: "create2",
   perSecond: 270,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
   async run(context) {

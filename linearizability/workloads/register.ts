@@ -54,9 +54,8 @@ async function work(context: WorkloadContext, client: RecordedClient, random: Ra
     const next = `${client.proc}.${++value}`;
     // If the client does not know the key yet, it first reads or creates it.
     if (known === undefined && random.chance(0.5)) {
-      const created = await attempt(() => zk.create2(key, next));
-      if (created !== null) versions.set(key, created.stat.version);
-      else versions.set(key, 0);
+      await attempt<unknown>(() => (context.has("create2") ? zk.create2(key, next) : zk.create(key, next)));
+      versions.set(key, 0);
       return;
     }
     switch (random.weighted({ get: 35, syncedGet: 12, set: 20, cas: 28, exists: 4, remove: 1 })) {

@@ -46,6 +46,7 @@ class Grounds {
 export const watch: Workload = {
   name: "watch",
   about: "one-shot, exists, child, persistent and recursive watches on nodes that are created, changed and deleted",
+  uses: "multi",
   perSecond: 200,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
   async run(context) {
@@ -135,7 +136,7 @@ async function observe(
   await context.paced(PER_SECOND * 2, random, client, async () => {
     const current = grounds.take();
     if (current !== ground) {
-      if (index % 2 === 1) await persist(client, random, current, ground, index);
+      if (index % 2 === 1 && context.has("addWatch")) await persist(client, random, current, ground, index);
       ground = current;
       wanted = wantedOf(current, random);
     }

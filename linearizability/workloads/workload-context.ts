@@ -2,6 +2,8 @@
 import { setMaxListeners } from "node:events";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
+import type { ServerKind } from "../cluster/launch.ts";
+import type { OptionalRequest } from "../cluster/survey.ts";
 import type { ClientRoutes, Testbed, Time } from "../cluster/testbed.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
 import { RecordedClient } from "../run/recorded-client.ts";
@@ -12,7 +14,9 @@ export interface WorkloadContextOptions {
   readonly seed: number;
   /** Connect string of the links that all clients share. */
   readonly addresses: string;
-  readonly cluster: Pick<Testbed, "time" | "network" | "clientWorld">;
+  readonly cluster: Pick<Testbed, "time" | "network" | "clientWorld" | "sandbox">;
+  /** Those that the servers do not have. */
+  readonly missingRequests?: ReadonlySet<OptionalRequest>;
   /** Session timeout of clients that do not choose their own. */
   readonly sessionMs: number;
   /** Factor for the rate of every workload. */
@@ -72,16 +76,20 @@ export class WorkloadContext {
     return this.#stop.signal;
   }
 
+  has(request: OptionalRequest): boolean {
+    return !this.#options.missingRequests?.has(request);
+  }
+
   random(name: string): Random {
     return Random.of(this.#options.seed, name);
   }
 
   open(
     random: Random,
-    { timeoutMs = this.sessionMs, addresses = this.#options.addresses, readOnly = false } = {},
+    { timeoutMs = this.sessionMs, addresses = this.#options.addresses, readOnly = false, isOutside = false } = {},
   ): RecordedClient {
     const { recorder, cluster } = this.#options;
-    const client = new RecordedClient({ recorder, cluster, addresses, timeoutMs, readOnly, random });
+    const client = new RecordedClient({ recorder, cluster, addresses, timeoutMs, readOnly, isOutside, random });
     this.#clients.add(client);
     return client;
   }
@@ -230,6 +238,10 @@ export interface Workload {
   readonly perSecond: number;
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
+  /** It cannot run without this. */
+  readonly uses?: OptionalRequest;
+  /** A sentence why it cannot run with this kind of servers; null if it can. */
+  readonly lacks?: (kind: ServerKind | "given") => string | null;
   /** Called before the load, without faults. */
   setUp(context: WorkloadContext, client: RecordedClient): Promise<void>;
   /** Returns when the load has ended. */

@@ -1,4 +1,6 @@
 /** The checks that can be run on a mutant. A mutant counts as killed only if the check names a violation. */
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { SourceMutant } from "./catalog.ts";
@@ -72,7 +74,8 @@ async function onProcesses({ directory, mutant }: Trial): Promise<string | null>
   await output(directory, "build/linearizability/run/main.js", run).catch(String);
   // The checker uses parts of the server, so it must not have the mutant.
   const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [`--under=${directory}/runs`]);
-  return /violation/i.test(text.split("\n").at(-1)!)
-    ? (new RegExp(`\\b(${breaks.join("|")}) [\\w ]+`).exec(text)?.[0] ?? null)
-    : null;
+  const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];
+  if (page === undefined) return null;
+  const report = readFileSync(join(dirname(page), "report.json"), "utf8");
+  return new RegExp(`"property": "((?:${breaks.join("|")}) .*)"`).exec(report)?.[1] ?? null;
 }

@@ -48,11 +48,44 @@ describe("a key-value store", () => {
 describe("a register", () => {
   const judge = (...lines: string[]) => checkForeign(lines.join("\n"), "register", "jepsen").verdict;
 
-  test("accepts a cas only if it matches the value, and a failed one only if it does not", () => {
+  const ok = (f: string, asked: string, answer = asked) => [`0 :invoke :${f} ${asked}`, `0 :ok :${f} ${answer}`];
+
+  test.each([
+    ["9007199254740992", "9007199254740993"],
+    ["1", '"1"'],
+    [":a", '":a"'],
+    ["nil", "false"],
+  ])("tells %s from %s, as a value and as a key", (one, other) => {
+    const writes = [...ok("write", one), ...ok("write", other)];
+    expect(judge(...writes, ...ok("read", "nil", other))).toBe("valid");
+    expect(judge(...writes, ...ok("read", "nil", one))).toBe("violation");
+    const keys = [...ok("cas", `[${one} [nil 5]]`), ...ok("write", `[${other} 6]`)];
+    expect(judge(...keys, ...ok("read", `[${one} nil]`, `[${one} 5]`))).toBe("valid");
+    expect(judge(...keys, ...ok("read", `[${one} nil]`, `[${one} 6]`))).toBe("violation");
+  });
+
+  test("can begin with a value", () => {
+    const verdictAfter = (value: string) =>
+      checkForeign(ok("read", "nil", value).join("\n"), "register", "jepsen", 0).verdict;
+    expect(["0", "0N", "nil"].map(verdictAfter)).toEqual(["valid", "valid", "violation"]);
+  });
+
+  test.each([
+    [ok("write", "1.5"), "line 1: the value of :write must be"],
+    [ok("read", "nil", "#{1}"), "line 2: the value of :read must be"],
+    [ok("write", "1", "2"), "line 2: expected the end of the operation of line 1"],
+    [ok("read", "[1 nil]", "[2 nil]"), "line 2: expected the end"],
+    [[...ok("write", "[1 2]"), ...ok("read", "nil", "[1 2]")], "line 3: expected [key value]"],
+    [["0 :invoke :add 1", "0 :info :add 1"], "line 1: the model register knows"],
+    [["0 :invoke :read nil", "0 :okay :read 1"], "line 2: expected a process"],
+  ])("refuses %j", (lines, sentence) => expect(() => judge(...lines)).toThrow(sentence));
+
+  test("accepts a cas only if it matches the value, and takes a failed one as not happened", () => {
     const write = ["0 :invoke :write 3", "0 :ok :write 3"];
     expect(judge(...write, "1 :invoke :cas [3 4]", "1 :ok :cas [3 4]")).toBe("valid");
     expect(judge(...write, "1 :invoke :cas [2 4]", "1 :ok :cas [2 4]")).toBe("violation");
-    expect(judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]")).toBe("violation");
+    expect(judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "3"))).toBe("valid");
+    expect(judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "4"))).toBe("violation");
     expect(judge(...write, "1 :invoke :cas [2 4]", "1 :fail :cas [2 4]")).toBe("valid");
   });
 
@@ -73,10 +106,10 @@ describe("a register", () => {
 
 test("an invalid history causes an error with the line number", () => {
   expect(() => checkForeign("{:process 0 :type :invoke :f", "kv", "edn")).toThrow(ForeignError);
-  expect(() => checkForeign("\n17", "kv", "edn")).toThrow(/BAD_LINE/);
-  expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow(/NO_INVOKE/);
-  expect(() => checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen")).toThrow(/BUSY/);
-  expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow(/BAD_LINE/);
+  expect(() => checkForeign("\n17", "kv", "edn")).toThrow("line 2: expected a map");
+  expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow("has not invoked");
+  expect(() => checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen")).toThrow("invokes again");
+  expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow("not :jump");
 });
 
 test("an event in EDN has the line in which it begins, and its strings may contain brackets", () => {
@@ -84,7 +117,7 @@ test("an event in EDN has the line in which it begins, and its strings may conta
     '; [a comment}\n[{:process 0, :type :invoke,\n :f :put, :value "]}("} {:process 0, :type :ok, :f :put, :value (1 :a)}] ; end';
   expect(parseEdnHistory(text)).toMatchObject([
     { line: 2, value: "]}(" },
-    { line: 3, value: [1, ":a"] },
+    { line: 3, value: [1, Symbol.for(":a")] },
   ]);
-  expect(printEdn([1, ":a", "b", null])).toBe('[1 :a "b" nil]');
+  expect(printEdn([1, Symbol.for(":a"), "b", null])).toBe('[1 :a "b" nil]');
 });

@@ -3,17 +3,15 @@
 import type { Entry } from "../search/problem.ts";
 import { BUDGETS, rotate } from "../search/search.ts";
 import { Search } from "../search/wgl.ts";
-import { describeForeign, isRead, nameOf } from "./describe.ts";
-import { parseEdn, parseEdnHistory } from "./edn.ts";
-import { ForeignError, type ForeignEvent, type ForeignOperation, operationsOf, type Value } from "./events.ts";
+import { describeForeign, nameOf } from "./describe.ts";
+import { type ForeignOperation, isRead, operationsOf, type Scalar } from "./events.ts";
 import { type ForeignModel, RegisterModel, ValueModel } from "./models.ts";
-
-export type ModelName = "register" | "kv";
+import { type Format, type ModelName, readEvents } from "./read-events.ts";
 
 /** How to read and judge a history of another system. */
 export interface Foreign {
   readonly model: ModelName;
-  readonly format: "jepsen" | "edn";
+  readonly format: Format;
 }
 
 export interface ForeignVerdict {
@@ -32,25 +30,29 @@ export interface BrokenKey {
   readonly operations: readonly ForeignOperation[];
 }
 
-/** Throws ForeignError. */
-export function checkForeign(
-  text: string,
-  model: ModelName,
-  format: "jepsen" | "edn",
-  budgets: readonly number[] = BUDGETS,
-): ForeignVerdict {
-  const events = format === "jepsen" ? parseJepsen(text) : parseEdnHistory(text);
-  const operations = operationsOf(events).filter(says);
+/** An initial value counts as a write before the first line. */
+const INITIAL = { process: "0", f: "write", outcome: "ok", call: -2, end: -1, line: 0, endLine: 0 } as const;
+
+/** `initial`: the first value of each register. Throws ForeignError. */
+export function checkForeign(text: string, model: ModelName, format: Format, initial: Scalar = null): ForeignVerdict {
+  const operations = operationsOf(readEvents(text, model, format));
   const byKey = new Map<string, ForeignOperation[]>();
   for (const operation of operations) {
     const others = byKey.get(operation.key);
-    if (others === undefined) byKey.set(operation.key, [operation]);
+    if (others === undefined)
+      byKey.set(
+        operation.key,
+        initial === null
+          ? [operation]
+          : [{ ...INITIAL, key: operation.key, asked: initial, answer: initial }, operation],
+      );
     else others.push(operation);
   }
   const candidates = [...byKey].map(([key, own]) => ({ key, own, search: searchOf(own, model) }));
-  const { invalid, open } = rotate(candidates, budgets);
+  const { invalid, open } = rotate(candidates, BUDGETS);
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
-  if (operations.length === 0) return { verdict: "unknown", ...counts, why: ["There is no operation in it."] };
+  if (!operations.some(({ outcome }) => outcome === "ok"))
+    return { verdict: "unknown", ...counts, why: ["No operation in it has succeeded."] };
   if (invalid !== null) {
     const broken = { key: invalid.key, operations: invalid.own };
     return { verdict: "violation", ...counts, why: explain(invalid), broken };
@@ -68,20 +70,9 @@ export function modelOf(own: readonly ForeignOperation[], model: ModelName): For
   return model === "register" ? new RegisterModel(own) : new ValueModel(own);
 }
 
-/**
- * Whether the operation provides information. Reads without an answer and failed operations do not; a failed cas does,
- * because it shows what the value was not.
- */
-function says(operation: ForeignOperation): boolean {
-  const { f, outcome, answer } = operation;
-  if (outcome === "ok") return true;
-  if (isRead(operation)) return false;
-  return outcome === "info" || (f === "cas" && Array.isArray(answer));
-}
-
 export function entryOf(operation: ForeignOperation, index: number): Entry {
   const { call, end, outcome } = operation;
-  const pure = isRead(operation) || outcome === "fail";
+  const pure = isRead(operation);
   return {
     op: index,
     call,
@@ -114,30 +105,4 @@ function explain({
     `The longest legal order has ${order.length}; then ${describeForeign(stuck)} cannot be placed. It ends with`,
   );
   return [...lines, ...order.slice(-5).map((index) => `  ${describeForeign(own[index]!)}`)];
-}
-
-/** A line of Jepsen's log: `INFO  jepsen.util - 3 :invoke :cas [1 2]`; the text before the process is optional. */
-const JEPSEN_LINE = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:([\w-]+)\s*(.*)$/;
-
-/** Ignores lines without an event. Throws ForeignError. */
-function parseJepsen(text: string): ForeignEvent[] {
-  const events: ForeignEvent[] = [];
-  for (const [at, content] of text.split("\n").entries()) {
-    const match = JEPSEN_LINE.exec(content.trimEnd());
-    if (match === null || match[1]!.endsWith("nemesis")) continue;
-    const line = at + 1;
-    const [, process, type, f, rest] = match as unknown as [string, string, ForeignEvent["type"], string, string];
-    events.push({ process, type, f, key: "", value: readValue(rest, line), line });
-  }
-  return events;
-}
-
-/** The text after the value is an error message. */
-function readValue(text: string, line: number): Value {
-  if (text === "") return null;
-  try {
-    return parseEdn(text)[0] as Value;
-  } catch (error) {
-    throw new ForeignError({ code: "BAD_LINE", line, text }, { cause: error });
-  }
 }

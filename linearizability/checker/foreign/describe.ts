@@ -1,12 +1,8 @@
 /** Descriptions of operations in foreign histories, used on the terminal, in stories and on pages. */
-import type { ForeignOperation, Value } from "./events.ts";
+import { printEdn } from "./edn.ts";
+import { type ForeignOperation, isRead, type Value } from "./events.ts";
 
-const READS = new Set(["read", "get"]);
 const MAX_VALUE = 60;
-
-export function isRead({ f }: ForeignOperation): boolean {
-  return READS.has(f);
-}
 
 export function describeRequest(operation: ForeignOperation): string {
   return isRead(operation) ? operation.f : `${operation.f} ${quote(operation.asked)}`;
@@ -24,11 +20,11 @@ export function describeForeign(operation: ForeignOperation): string {
 }
 
 export function nameOf(key: string): string {
-  return key === "" ? "the register" : `key ${JSON.stringify(key)}`;
+  return key === "" ? "the register" : `key ${key}`;
 }
 
 /** Long values are truncated at the beginning, since the end is more informative. */
 export function quote(value: Value): string {
-  if (typeof value !== "string" || value.length <= MAX_VALUE) return JSON.stringify(value);
+  if (typeof value !== "string" || value.length <= MAX_VALUE) return printEdn(value);
   return `… ${JSON.stringify(value.slice(-MAX_VALUE))}`;
 }

@@ -1,20 +1,30 @@
 /** Histories in EDN, the notation of Jepsen. */
-import { type EDNVal, toEDNString } from "edn-data";
 import { EDNListParser } from "edn-data/dist/parse.js";
 import { messageOf } from "../../../src/common/errors.ts";
-import { ForeignError, type ForeignEvent, type Value } from "./events.ts";
+import { EVENT_TYPES, ForeignError, type ForeignEvent, isScalar, type Value } from "./events.ts";
 
-/** Keywords (with their colon) and symbols are represented as strings. */
-type Edn = number | string | boolean | null | readonly Edn[] | Map<Edn, Edn>;
+/** The library would round a long, and read 1.0 as 1. Here each number and keyword becomes a Scalar, or else a symbol of EDN. */
+class ExactParser extends EDNListParser {
+  constructor() {
+    super({ mapAs: "map", listAs: "array" });
+  }
 
-const OPTIONS = { mapAs: "map", setAs: "array", listAs: "array", symbolAs: "string", charAs: "string" } as const;
-const KEYWORD = /^:[\w./*+!?<>=-]+$/;
+  override match(): void {
+    const token = this.state;
+    super.match();
+    const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
+    if (digits !== undefined) this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
+    else if (token.startsWith(":")) this.result = Symbol.for(token) as never;
+    else if (/^[-+]?\d/.test(token)) this.result = { sym: token };
+  }
+}
+
 /** A bracket, or text up to the end of a map or line. */
 const PIECES = /([[\]()])|[^[\]()}\n]*[}\n]?/g;
 
 /** Parses all values of a text. Throws if one is incomplete. */
-export function parseEdn(text: string): Edn[] {
-  const parser = new EDNListParser(OPTIONS);
+export function parseEdn(text: string): Value[] {
+  const parser = new ExactParser();
   const values = parser.next(`(${text}\n)`);
   if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
   return values.map(plain);
@@ -22,9 +32,9 @@ export function parseEdn(text: string): Edn[] {
 
 /** Parses a history: one map per event, either in sequence or in a vector. Throws ForeignError. */
 export function parseEdnHistory(text: string): ForeignEvent[] {
-  const parser = new EDNListParser(OPTIONS);
+  const parser = new ExactParser();
   const isBetweenEvents = (): boolean => parser.stack.length === 0;
-  const found: [value: Edn, line: number][] = [];
+  const found: [value: unknown, line: number][] = [];
   let line = 1;
   let startLine = 1;
   try {
@@ -36,51 +46,46 @@ export function parseEdnHistory(text: string): ForeignEvent[] {
       const values = parser.next(piece);
       // It returns a value only when it sees the next character.
       if (isBetweenEvents()) values.push(...parser.next(" "));
-      for (const value of values) found.push([plain(value), startLine]);
+      for (const value of values) found.push([value, startLine]);
       if (piece.endsWith("\n")) line++;
     }
     parser.next(")");
     if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
   } catch (error) {
-    throw new ForeignError({ code: "BAD_LINE", line: startLine, message: messageOf(error) }, { cause: error });
+    throw new ForeignError(startLine, `expected EDN, but ${messageOf(error)}.`);
   }
   return found.flatMap(([value, at]) => eventOf(value, at) ?? []);
 }
 
 export function printEdn(value: Value): string {
-  return toEDNString(withKeywords(value));
+  if (Array.isArray(value)) return `[${value.map(printEdn).join(" ")}]`;
+  if (typeof value === "symbol") return value.description!;
+  return typeof value === "string" ? JSON.stringify(value) : String(value ?? "nil");
 }
 
-/** Turns keywords into strings and drops tags. */
-function plain(value: unknown): Edn {
-  if (typeof value === "bigint") return Number(value);
-  if (value === null || typeof value !== "object") return value as Edn;
+function plain(value: unknown): Value {
   if (Array.isArray(value)) return value.map(plain);
-  if (value instanceof Map) return new Map([...value].map(([key, item]) => [plain(key), plain(item)]));
-  if (value instanceof Date) return value.toJSON();
-  return "key" in value ? `:${value.key}` : plain((value as { val: unknown }).val);
+  return value === null || typeof value !== "object" ? (value as Value) : undefined;
 }
 
-function withKeywords(value: Edn): EDNVal {
-  if (Array.isArray(value)) return value.map(withKeywords);
-  if (value instanceof Map) return { map: [...value].map(([key, item]) => [withKeywords(key), withKeywords(item)]) };
-  return typeof value === "string" && KEYWORD.test(value) ? { key: value.slice(1) } : (value as EDNVal);
-}
-
-/** null if the event is not from a client. */
-function eventOf(value: Edn, line: number): ForeignEvent | null {
-  const type = value instanceof Map ? String(value.get(":type")).slice(1) : "";
-  if (!(value instanceof Map) || !["invoke", "ok", "fail", "info"].includes(type)) {
-    throw new ForeignError({ code: "BAD_LINE", line, wanted: "a map with :process, :type, :f" });
-  }
-  const process = String(value.get(":process"));
-  if (process === ":nemesis") return null;
+/** null if the event is not from a client. A record has a tag before its map. */
+function eventOf(parsed: unknown, line: number): ForeignEvent | null {
+  const map = (parsed as { val?: unknown } | null)?.val ?? parsed;
+  const field = (name: string): Value => (map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null);
+  const [process, f, key] = [field(":process"), field(":f"), field(":key")];
+  if (printEdn(process) === ":nemesis") return null;
+  const type = EVENT_TYPES.find((it) => printEdn(field(":type")) === `:${it}`);
+  if (type === undefined || typeof f !== "symbol" || process === null || !isScalar(process) || !isScalar(key))
+    throw new ForeignError(
+      line,
+      "expected a map such as {:process 3, :type :invoke, :f :write, :value 1}, with or without a simple :key.",
+    );
   return {
-    process,
-    type: type as ForeignEvent["type"],
-    f: String(value.get(":f")).slice(1),
-    key: String(value.get(":key") ?? ""),
-    value: (value.get(":value") ?? null) as Value,
+    process: printEdn(process),
+    type,
+    f: printEdn(f).slice(1),
+    key: key === null ? "" : printEdn(key),
+    value: field(":value"),
     line,
   };
 }

@@ -1,9 +1,9 @@
 /** Models for foreign histories: a register, and a value of a key-value store that supports append. */
 import { mix } from "../search/state-cache.ts";
 import type { Model } from "../search/wgl.ts";
-import { ForeignError, type ForeignOperation, type Value } from "./events.ts";
+import type { ForeignOperation, Scalar } from "./events.ts";
 
-export type State = number | string | null;
+export type State = Scalar;
 
 /** Implements `undo` by storing every earlier state. */
 export abstract class ForeignModel implements Model {
@@ -69,22 +69,12 @@ export class RegisterModel extends ForeignModel {
     super(operations, null);
   }
 
-  protected step(state: State, { f, asked, answer, outcome, line }: ForeignOperation): State | undefined {
-    switch (f) {
-      case "read":
-        return state === answer ? state : undefined;
-      case "write":
-        return asked as State;
-      case "cas": {
-        const [from, to] = pairOf(asked, line);
-        const fits = state === from;
-        // Operations with an unknown result are ordered only if they change something.
-        if (outcome === "fail") return fits ? undefined : state;
-        return fits ? to : undefined;
-      }
-      default:
-        throw new ForeignError({ code: "BAD_LINE", line, f, wanted: "read, write or cas" });
-    }
+  protected step(state: State, { f, asked, answer }: ForeignOperation): State | undefined {
+    if (f === "read") return state === answer ? state : undefined;
+    if (f === "write") return asked as State;
+    const [from, to] = asked as readonly [State, State];
+    // A cas with an unknown result is ordered only if it succeeds.
+    return state === from ? to : undefined;
   }
 }
 
@@ -94,21 +84,8 @@ export class ValueModel extends ForeignModel {
     super(operations, "");
   }
 
-  protected step(state: State, { f, asked, answer, line }: ForeignOperation): State | undefined {
-    switch (f) {
-      case "get":
-        return state === String(answer ?? "") ? state : undefined;
-      case "put":
-        return String(asked ?? "");
-      case "append":
-        return `${state}${asked}`;
-      default:
-        throw new ForeignError({ code: "BAD_LINE", line, f, wanted: "get, put or append" });
-    }
+  protected step(state: State, { f, asked, answer }: ForeignOperation): State | undefined {
+    if (f === "get") return state === (answer ?? "") ? state : undefined;
+    return `${f === "put" ? "" : String(state)}${String(asked)}`;
   }
-}
-
-function pairOf(value: Value, line: number): readonly [State, State] {
-  if (Array.isArray(value) && value.length === 2) return value as unknown as readonly [State, State];
-  throw new ForeignError({ code: "BAD_LINE", line, wanted: "[from to]" });
 }

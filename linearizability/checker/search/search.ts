@@ -22,6 +22,8 @@ export interface SearchVerdict {
   readonly doubts: readonly Doubt[];
   readonly partitions: number;
   readonly operations: number;
+  /** For each partition that it leaves to the witness, the reason. */
+  readonly skipped: readonly string[];
   /**
    * For an invalid partition: the longest valid order (indices of operations; -1 is the end of a session), and the
    * operation that cannot follow it.
@@ -44,8 +46,22 @@ export function checkBySearch(
 ): SearchVerdict {
   const syncs = syncsBefore(history);
   const ends = sessionEnds(history);
-  const problems = partition(history).map((part) => problemOf(history, part, syncs, ends));
-  return new Rotation(history, problems, budgets, progress).run();
+  const parts = partition(history);
+  const run = () =>
+    new Rotation(
+      history,
+      parts.map((part) => problemOf(history, part, syncs, ends)),
+      budgets,
+      progress,
+    ).run();
+  const verdict = run();
+  if (verdict.result !== "invalid" || syncs.every((at) => at < 0)) return verdict;
+  // A stale read after a sync must neither pass for a wrong write, nor hide one.
+  syncs.fill(-1);
+  const unsynced = run();
+  if (unsynced.result === "invalid") return unsynced;
+  const ofSync = { property: "C8 sync", anomaly: "no order in which syncs count" } as const;
+  return { ...verdict, doubts: unsynced.doubts, violations: verdict.violations.map((it) => ({ ...it, ...ofSync })) };
 }
 
 interface Candidate extends Rotated {
@@ -116,6 +132,7 @@ class Rotation {
       return { problem, search: withFew(), ...(lost ? { withFew } : {}) };
     });
     const counts = {
+      skipped: this.#problems.flatMap(({ blind }) => blind ?? []),
       partitions: judged.length,
       operations: judged.reduce((sum, { entries }) => sum + entries.length, 0),
     };
@@ -125,7 +142,7 @@ class Rotation {
       return { result: "invalid", violations: [this.#violation(stuck)], doubts: [], stuck, ...counts };
     }
     const doubts = open.map(({ problem, search }): Doubt => {
-      return { reason: "budget", summary: `${problem.name}: no answer after ${search.size} states.` };
+      return { reason: "search too long", summary: `${problem.name}: no answer after ${search.size} states.` };
     });
     return { result: open.length > 0 ? "unknown" : "valid", violations: [], doubts, stuck: null, ...counts };
   }

@@ -66,6 +66,10 @@ const KINDS = {
   deleteRegister: ({ random, path }) => [remove(path, random.pick([-1, 0, 1]))],
   listRegister: ({ random, path }) => [read("getChildren", random.pick(["/", path]))],
   belowRegister: ({ path, data }) => [create(`${path}/n`, data, "persistentSequential")],
+  ownedBelow: ({ random, path, n, data }) => [
+    create(`${path}/${n}`, data, random.pick(["ephemeral", "ephemeralSequential"])),
+  ],
+  deleteBelow: ({ path, n }) => [remove(`${path}/${n}`)],
   multiGuess: ({ random, path, n, data }) => [
     { op: "multi", args: { ops: [{ op: "check", args: { path, version: random.int(-1, 1) } }, set(`/r${n}`, data)] } },
   ],
@@ -102,6 +106,24 @@ export function everything(keys = 2): Mix {
 /** Reads, writes and conditional writes of single znodes. */
 export function registerMix(keys: number): Mix {
   return { keys, weights: { set: 3, cas: 3, get: 4, syncGet: 1 }, prepare: registers(keys) };
+}
+
+/** Registers with ephemeral children, which go with their sessions. */
+export function familyMix(keys: number): Mix {
+  const { weights, prepare } = smallMix(keys);
+  return {
+    keys,
+    prepare,
+    weights: {
+      ...weights,
+      belowRegister: 0,
+      ownedBelow: 3,
+      deleteBelow: 2,
+      deleteRegister: 4,
+      watchGet: 2,
+      close: 1.5,
+    },
+  };
 }
 
 /** Registers that come and go. Only the first exists at the start. */

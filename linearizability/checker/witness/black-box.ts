@@ -7,8 +7,8 @@ import { lowerBound } from "./merged-log.ts";
 import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
-export function resolveByTraces(history: History, findings: Findings): Timeline {
-  return new BlackBox(history, findings).run();
+export function resolveByTraces(history: History, findings: Findings, localSessions: boolean): Timeline {
+  return new BlackBox(history, findings).run(localSessions);
 }
 
 /** A zxid in a Stat that belongs to no answered write. */
@@ -42,13 +42,17 @@ class BlackBox {
     this.#place = new Float64Array(count).fill(-1);
   }
 
-  run(): Timeline {
+  run(localSessions: boolean): Timeline {
     const { operations } = this.#history;
     const seen = seenBefore(this.#history);
+    const owners = new Set<number>();
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i]!;
       const zxid = operations.zxid[i]!;
-      if (!isWrite(operations.op[i]!)) {
+      if (localSessions && outcome === Outcome.ok) for (const { owner } of effectsOf(operations, i)) owners.add(owner);
+      // The close of a local session is no txn.
+      const mayBeLocal = localSessions && operations.op[i] === Op.closeSession && !owners.has(operations.session[i]!);
+      if (!isWrite(operations.op[i]!) || mayBeLocal) {
         if (outcome !== Outcome.info && zxid > 0) this.#settle(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
         this.#leftOpen(i, seen(operations.invoked[i]!));

@@ -31,7 +31,7 @@ const REPORTED_AS: Readonly<Record<(typeof OF_A_SESSION)[number]["name"], readon
   WritesInOrder: ["C2 FIFO client order", "writes out of order"],
   CloseIsFinal: ["S3 expiry is final", "write after the session's end"],
   AcknowledgedIsCommitted: ["C5 durability", "lost write"],
-  NoWriteReturns: ["C2 FIFO client order", "write of an older connection returns"],
+  NoWriteReturns: ["P4 no write returns", "write of an older connection returns"],
   ConnectedMeansAlive: ["P5 a lock has one holder", "client believes in an expired session"],
 };
 

@@ -119,11 +119,12 @@ interface Rows {
   readonly at: Int32Array;
 }
 
-/** `answered` returns the largest zxid up to a given one that a client received. */
+/** `answered` returns the largest zxid up to a given one that a client received. `isShared`: what came before the run does not matter. */
 export function mergeLogs(
   logs: readonly ServerLog[],
   answered: (upTo: number) => number,
   findings: Findings,
+  isShared = false,
 ): MergedLog {
   for (const log of logs) checkOrder(log, findings);
   const covered = logs.map((log) => new Coverage(log));
@@ -133,7 +134,7 @@ export function mergeLogs(
   const { orphans, unsettled } = settle(covered, contested, findings);
   const kept = { zxids: merged.zxids, log: merged.log, at: merged.at };
   const agreed = orphans.size === 0 ? kept : without(kept, (zxid) => orphans.has(zxid));
-  const found = gapsOf(covered, agreed.zxids, answered);
+  const found = gapsOf(covered, agreed.zxids, answered).filter(({ next }) => !isShared || answered(next - 1) > 0);
   const doubtful = found.filter(({ certain, before }) => certain < before);
   const isDoubtful = (zxid: number): boolean =>
     doubtful.some(({ certain, before }) => zxid > certain && zxid <= before);

@@ -1,12 +1,14 @@
+import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
-import type { Findings } from "../violation.ts";
+import type { Findings, Violation } from "../violation.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
 const STALE = "stale read after sync";
 const BEHIND = "sync that is behind";
+const DEPOSED = " at a deposed leader";
 
 /** `observers`: all operations except writes that have a zxid, sorted by it. */
 export function checkRealTime(
@@ -115,6 +117,7 @@ function missedBy(
 export function checkSync({ operations }: History, timeline: Timeline, findings: Findings): void {
   const { place } = timeline;
   let answered: AnsweredBy | null = null;
+  const newestAt = (i: number) => place[answered!.before(operations.completed[i]!)]!;
   /** By client: the answer that its reads must not be behind, and the sync that requires this. */
   const floors = new Map<number, { readonly seen: number; readonly sync: number }>();
   /** Syncs that are behind such an answer. A stale read after them is a better example. */
@@ -134,11 +137,11 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       const floor = floors.size === 0 ? undefined : floors.get(clientOf(operations, i));
       if (floor === undefined || place[i]! >= place[floor.seen]!) continue;
       behind.delete(floor.sync);
-      const missed = findings.isFull(STALE) ? floor.seen : missedBy(operations, timeline, i, floor);
+      const kind = staleness(STALE, place[i]!, newestAt(i));
+      const missed = findings.isFull(kind.anomaly) ? floor.seen : missedBy(operations, timeline, i, floor);
       findings.add({
-        property: "C8 sync",
+        ...kind,
         rule: "7 sync",
-        anomaly: STALE,
         summary: `${describeOp(operations, i)} reads at ${hex(place[i]!)}, though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} before the sync ahead of it was sent.`,
         ops: [i, floor.sync, missed],
         line: operations.completeLine[i]!,
@@ -147,17 +150,30 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       });
     }
   }
-  for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, findings);
+  for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, newestAt(sync), findings);
+}
+
+/** ZooKeeper documents that a sync can be stale while two servers believe that they lead. */
+function staleness(anomaly: string, zxid: number, newest: number): Pick<Violation, "property" | "anomaly"> {
+  if (epochOf(zxid as Zxid) === epochOf(newest as Zxid)) return { property: "C8 sync", anomaly };
+  return { property: "C9 sync at a deposed leader", anomaly: anomaly + DEPOSED };
 }
 
 /** The reads after such a sync are not necessarily stale, because the server may have caught up in between. */
-function addBehind(operations: Operations, timeline: Timeline, i: number, seen: number, findings: Findings): void {
+function addBehind(
+  operations: Operations,
+  timeline: Timeline,
+  i: number,
+  seen: number,
+  newest: number,
+  findings: Findings,
+): void {
   const { place } = timeline;
-  const missed = findings.isFull(BEHIND) ? seen : missedBy(operations, timeline, i, { seen, sync: i });
+  const kind = staleness(BEHIND, place[i]!, newest);
+  const missed = findings.isFull(kind.anomaly) ? seen : missedBy(operations, timeline, i, { seen, sync: i });
   findings.add({
-    property: "C8 sync",
+    ...kind,
     rule: "7 sync",
-    anomaly: BEHIND,
     summary: `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} before it was sent.`,
     ops: [i, missed],
     line: operations.completeLine[i]!,

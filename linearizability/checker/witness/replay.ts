@@ -52,6 +52,8 @@ interface Settings {
   readonly juteMaxBuffer: number;
   readonly localSessions: boolean;
   readonly caller: Caller | undefined;
+  /** If it is set, the tree outside of this znode is unknown. */
+  readonly root: string | undefined;
 }
 
 class Replay {
@@ -63,6 +65,7 @@ class Replay {
   readonly #tree = new ZnodeTree();
   /** Only in black-box mode. */
   readonly #blind: BlindReplay | null;
+  readonly #recorded: ReadonlySet<bigint>;
   #differences = 0;
   /** Znodes with a reported violation, since one wrong answer often causes others. */
   readonly #blamed = new Set<string>();
@@ -73,6 +76,9 @@ class Replay {
     this.#watched = watched;
     this.#findings = findings;
     this.#settings = settings;
+    this.#recorded = new Set(
+      history.connections.map(({ session }) => BigInt.asIntN(64, BigInt(session))).filter((id) => id !== 0n),
+    );
     this.#blind = timeline.txn === null ? new BlindReplay(history, timeline, this.#tree) : null;
   }
 
@@ -105,7 +111,7 @@ class Replay {
     let write: Write | null = null;
     if (i >= 0 && !this.#isBeyondModel(i)) write = requestOf(operations, i);
     else if (txn !== null) write = writeOf(txn);
-    if (write === null) return;
+    if (write === null || (i < 0 && this.#isOfOthers(write, owner))) return;
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
     if (txn?.body.type === OpCode.deleteContainer && !this.#tree.isRemovable(txn.body.path, txn.time))
@@ -120,6 +126,11 @@ class Replay {
     if (txn !== null && !this.#checkTxn(i, txn, outcome)) return;
     this.#blind?.note(i, zxid);
     if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
+  }
+
+  #isOfOthers(write: Write, owner: SessionId): boolean {
+    const { root } = this.#settings;
+    return root !== undefined && !this.#recorded.has(owner) && !("path" in write && write.path.startsWith(`${root}/`));
   }
 
   /** undefined if the request names identities. */

@@ -14,8 +14,8 @@ import type { Timeline } from "./timeline.ts";
 export type WriteFault = "C1" | "C3" | "C10" | "Z1";
 
 const WRITE_FAULTS: Readonly<Record<WriteFault, readonly [Property, string]>> = {
-  C1: ["C1 linearizable writes", "reply against the order"],
-  C3: ["C3 atomic multi", "multi against the order"],
+  C1: ["C1 linearizable writes", "wrong result"],
+  C3: ["C3 atomic multi", "wrong result of a multi"],
   C10: ["C10 versions and sequence numbers", "wrong version or name"],
   Z1: ["Z1 integrity", "logged otherwise than asked for"],
 };

@@ -31,6 +31,7 @@ export interface WitnessOptions {
   readonly access?: RunManifest["access"];
   /** Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`). */
   readonly localSessions?: boolean | undefined;
+  readonly root?: RunManifest["root"];
 }
 
 const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
@@ -46,13 +47,15 @@ export interface WitnessVerdict {
 }
 
 export function checkByWitness(history: History, options: WitnessOptions): WitnessVerdict {
-  const { logs, tickTimeMs, localSessions = false, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
+  const { logs, root, tickTimeMs, localSessions = false, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
   // Logins are not recorded, so only ACLs for world:anyone are judged.
   const caller = logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
   const findings = new Findings();
-  const log = logs === null ? null : mergeLogs(logs, answeredIn(history), findings);
+  const log = logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
-    log === null ? resolveByTraces(history, findings) : resolveByLog(history, log, findings, localSessions);
+    log === null
+      ? resolveByTraces(history, findings, localSessions)
+      : resolveByLog(history, log, findings, localSessions);
   const observers = byPlace(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
   const changes = new WatchedChanges(history, timeline);
@@ -61,12 +64,12 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   checkSessionOrder(history, timeline, findings);
   checkIntroductions(history, findings);
   checkBrokenConnections(history, findings);
-  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions, caller }))
+  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions, caller, root }))
     checkWatches(history, timeline, changes, findings);
   checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
   checkOverdueSessions(history, timeline, localSessions, findings);
   checkInvariants(history, timeline, findings);
-  checkDigests(history, log, findings);
+  checkDigests(history, root === undefined ? log : null, findings);
   const doubts = (log?.gaps ?? []).map((summary): Doubt => ({ reason: "incomplete logs", summary }));
   return { violations: findings.violations, counts: findings.counts, doubts, timeline, log };
 }

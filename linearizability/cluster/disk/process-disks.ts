@@ -3,8 +3,8 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { execaSync } from "execa";
 import type { Random } from "../../../src/testing/random.ts";
-import type { ServerKind } from "../launch.ts";
 import type { ServerProcess } from "../server-process.ts";
+import type { System } from "../system.ts";
 import type { DataFiles, Disks, Facility, Lift } from "../testbed.ts";
 import { fillDisk, freeDisk } from "./fill-disk.ts";
 import { injectIntoSyncs, killTraced, noteWrites, straceLacks } from "./strace.ts";
@@ -14,10 +14,10 @@ import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
 const SMALL_DISK = "64m";
 
 /** A sentence why processes cannot have this here; null if they can. */
-export function processesLack(facility: Facility, kind: ServerKind): string | null {
+export function processesLack(facility: Facility, { kind, isWrapped }: System): string | null {
   switch (facility) {
     case "failing syncs":
-      return straceLacks();
+      return isWrapped ? "the server's own process is not known" : straceLacks();
     case "power failures":
       return kind === "zoetrope" ? straceLacks() : "only positional writes to the log can be followed";
     case "a small disk":

@@ -16,6 +16,7 @@ export interface LinkOptions {
   readonly kind: LinkKind;
   readonly listenPort: number;
   readonly targetPort: number;
+  readonly targetHost?: string | undefined;
   readonly random: Random;
   /** Changes the first bytes of a connection. */
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
@@ -100,11 +101,11 @@ export class Link implements Route {
       near.resetAndDestroy();
       return;
     }
-    const { targetPort, random, rewrite } = this.#options;
+    const { targetPort, targetHost, random, rewrite } = this.#options;
     const { forth, back } = this;
     const ended = (): void => void this.#relays.delete(relay);
     const patienceMs = PATIENCE_MS[this.kind];
-    const relay = new Relay({ near, forth, back, targetPort, random, rewrite, patienceMs, ended });
+    const relay = new Relay({ near, forth, back, targetPort, targetHost, random, rewrite, patienceMs, ended });
     this.#relays.add(relay);
     relay.start();
   }
@@ -115,6 +116,7 @@ interface RelayOptions {
   readonly forth: Wire;
   readonly back: Wire;
   readonly targetPort: number;
+  readonly targetHost?: string | undefined;
   readonly random: Random;
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
   readonly patienceMs: number;
@@ -170,7 +172,7 @@ class Relay {
 
   /** Connects to the target as soon as no fault prevents it. */
   readonly #proceed = (): void => {
-    const { near, forth, back, targetPort } = this.#options;
+    const { near, forth, back, targetPort, targetHost = HOST } = this.#options;
     if (this.#over || this.#far !== null) return;
     if (this.#halfOpen) {
       if (!forth.halfOpen && !back.halfOpen) this.reset();
@@ -178,7 +180,7 @@ class Relay {
     }
     // A TCP handshake needs both directions.
     if (forth.hold || back.hold) return;
-    const far = connect({ host: HOST, port: targetPort, noDelay: true, allowHalfOpen: true });
+    const far = connect({ host: targetHost, port: targetPort, noDelay: true, allowHalfOpen: true });
     this.#far = far;
     far.on("error", () => {});
     const refused = (): void => this.#refused();

@@ -97,7 +97,16 @@ export class Network implements Routes {
 
   #newLink(from: number, to: ServerPorts, kind: LinkKind, listenPort: number): Link {
     const rewrite = kind === "election" ? (first: Buffer) => this.#introduce(first, from, to.id) : undefined;
-    return new Link({ from, to: to.id, kind, listenPort, targetPort: to[kind], random: this.#random, rewrite });
+    return new Link({
+      from,
+      to: to.id,
+      kind,
+      listenPort,
+      targetPort: to[kind],
+      targetHost: to.host,
+      random: this.#random,
+      rewrite,
+    });
   }
 
   /**

@@ -1,7 +1,8 @@
 /** Determines which values an operation could have found at its position, in any valid order of the others. */
-import { entryOf, type ModelName, modelOf } from "../../checker/foreign/check-foreign.ts";
+import { entryOf, modelOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import type { ForeignModel, State } from "../../checker/foreign/models.ts";
+import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { type Model, Search } from "../../checker/search/wgl.ts";
 
 const BUDGET = 20_000;

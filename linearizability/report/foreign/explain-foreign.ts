@@ -1,7 +1,8 @@
 /** Explains a violation in a foreign history, like explain.ts for our own runs. */
-import { type BrokenKey, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
-import { describeAnswer, describeRequest, isRead, nameOf, quote } from "../../checker/foreign/describe.ts";
-import type { ForeignOperation } from "../../checker/foreign/events.ts";
+import { type BrokenKey, searchOf } from "../../checker/foreign/check-foreign.ts";
+import { describeAnswer, describeRequest, nameOf, quote } from "../../checker/foreign/describe.ts";
+import { type ForeignOperation, isRead } from "../../checker/foreign/events.ts";
+import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { couldFind } from "./could-find.ts";
 import { smallestOf } from "./smallest.ts";
 
@@ -46,7 +47,7 @@ export function explainForeign({ key, operations }: BrokenKey, model: ModelName,
 
 function expectedOf(wrong: ForeignOperation, found: string): string {
   if (isRead(wrong)) return `${describeRequest(wrong)} → ${found}`;
-  return `${describeRequest(wrong)} → ${wrong.outcome === "ok" ? "fail" : "ok"}, as it finds ${found}`;
+  return `${describeRequest(wrong)} → fail, as it finds ${found}`;
 }
 
 function told(smallest: readonly ForeignOperation[], culprit: number): string[] {

@@ -3,7 +3,7 @@ import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/c
 import { describeAnswer, describeForeign, describeRequest, nameOf } from "../../checker/foreign/describe.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
-import { type LanesData, Rows, stripOf, window } from "../lanes.ts";
+import { type LanesData, Rows, stripOf } from "../lanes.ts";
 import { whole } from "../numbers.ts";
 import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "../page-parts.tsx";
 import type { Drawing } from "../small-diagram.tsx";
@@ -23,9 +23,9 @@ export function foreignPage(
 ): Promise<string> {
   const { smallest, story, expected, actual, why } = explanation;
   const own = broken.operations;
-  const about = `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, each key by itself. Reads without an answer, and what failed and says nothing, are left out.`;
+  const about = `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, each key by itself. Reads without an answer, and operations that failed, are left out.`;
   const told = model === "kv" ? " What others appended is cut out of the values that were read." : "";
-  const how = `Of ${whole(own.length)} operations these ${smallest.length} suffice: judged alone they are refused, too, and so would be every history that has them.${told}`;
+  const how = `Of ${whole(own.length)} operations these ${smallest.length} suffice: judged alone they are refused, too, whatever the others did.${told}`;
   return documentOf(
     `violation: ${file}`,
     <>
@@ -91,13 +91,12 @@ function rowsOf({ smallest, order, culprit }: ForeignExplanation): OrderRow[] {
 function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: ForeignExplanation): LanesData {
   const few = new Set(smallest.map(({ line }) => line));
   const invoked = Float64Array.from(own, ({ line }) => line * LINE_US);
-  const endUs = Math.max(...own.map(({ line, endLine }) => Math.max(line, endLine))) * LINE_US;
+  const endUs = own.reduce((last, { line, endLine }) => Math.max(last, line, endLine), 0) * LINE_US;
   const wrong = smallest[culprit]!;
-  const [first, last] = window(invoked, own.length, wrong.line * LINE_US);
   // The affected processes come first.
   const processes = [...new Set([...processesOf(smallest), ...processesOf(own)])];
   const rows = new Rows(processes.length);
-  const ops = own.slice(first, last).map((one): LanesData["ops"][number] => {
+  const ops = own.map((one): LanesData["ops"][number] => {
     const lane = processes.indexOf(one.process);
     const isOpen = one.end === Number.POSITIVE_INFINITY;
     const [from, to] = [one.line * LINE_US, one.endLine * LINE_US];
@@ -110,7 +109,6 @@ function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: Foreig
   return {
     isTimed: false,
     endUs,
-    drawn: [invoked[first]!, invoked[last - 1]! + LINE_US],
     focus: [begin * LINE_US, end * LINE_US],
     lanes: processes.map((process) => `p${process}`),
     ops,
@@ -119,7 +117,6 @@ function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: Foreig
     bands: [],
     reigns: [],
     strip: stripOf(invoked, endUs),
-    folded: [first, own.length - last],
   };
 }
 

@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Random } from "../../../src/testing/random.ts";
-import { checkForeign, type Foreign, type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
+import { checkForeign, type Foreign, searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
+import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { writeForeignReport } from "./index.ts";
 import { smallestOf } from "./smallest.ts";
 
@@ -125,10 +126,10 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
         break;
       case "append":
         add(moment, "append", text, outcome, null);
-        if (happens) state = `${state}${text}`;
+        if (happens) state = `${String(state)}${text}`;
         break;
       default:
-        add(moment, "cas", [from, to], isLost ? "info" : state === from ? "ok" : "fail", [from, to]);
+        if (isLost || state === from) add(moment, "cas", [from, to], outcome, [from, to]);
         if (happens && state === from) state = to;
     }
   }

@@ -68,7 +68,7 @@ function eventsOf(operations: readonly ForeignOperation[], format: Foreign["form
     const line = (type: string, value: Value): string =>
       format === "jepsen"
         ? `${process} :${type} :${f} ${printEdn(value)}`
-        : `{:process ${process}, :type :${type}, :f :${f}, :key ${printEdn(key)}, :value ${printEdn(value)}}`;
+        : `{:process ${process}, :type :${type}, :f :${f},${key && ` :key ${key},`} :value ${printEdn(value)}}`;
     events.push({ at: call, line: line("invoke", asked) });
     if (end !== Number.POSITIVE_INFINITY) events.push({ at: end, line: line(outcome, answer) });
   }

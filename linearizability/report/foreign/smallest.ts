@@ -3,9 +3,10 @@
  * operations that wrote it, or is changed as if they had never happened. A valid order of the whole history would
  * therefore also be one of every part, so a violation in a part proves one in the whole.
  */
-import { type ModelName, searchOf } from "../../checker/foreign/check-foreign.ts";
-import { isRead } from "../../checker/foreign/describe.ts";
+import { searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
+import { isRead } from "../../checker/foreign/events.ts";
+import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { shrink } from "../shrink.ts";
 
 const MAX_CHECKS = 2000;
@@ -60,7 +61,7 @@ function until(operations: readonly ForeignOperation[], moment: number): Foreign
   return operations.flatMap((one): ForeignOperation[] => {
     if (one.call > moment) return [];
     if (one.end <= moment || one.outcome === "info") return [one];
-    if (isRead(one) || one.outcome === "fail") return [];
+    if (isRead(one)) return [];
     return [{ ...one, outcome: "info", answer: null, end: Number.POSITIVE_INFINITY, endLine: -1 }];
   });
 }
@@ -100,13 +101,11 @@ class SwappedValues implements Seen {
 
   makersFor(i: number): readonly number[] {
     const reader = this.#operations[i]!;
-    const { f, asked, answer, outcome, end } = reader;
+    const { f, asked, answer, end } = reader;
     if (f === "write") return [];
     const value = f === "read" ? answer : (asked as readonly Value[])[0]!;
-    // A failed cas has seen any value except its own argument.
-    const isSeen = (made: Value): boolean => (outcome === "fail" ? made !== value : made === value);
     const makers = this.#operations.flatMap((maker, at) => {
-      return at !== i && maker.call < end && canMake(maker) && isSeen(madeBy(maker)) ? [at] : [];
+      return at !== i && maker.call < end && canMake(maker) && madeBy(maker) === value ? [at] : [];
     });
     return lastMakers(this.#operations, reader, makers, (one) => !isRead(one));
   }
@@ -119,7 +118,7 @@ class SwappedValues implements Seen {
 /** A cas of a value to itself with an unknown result can be ignored. */
 function canMake(operation: ForeignOperation): boolean {
   const { f, outcome, asked } = operation;
-  if (isRead(operation) || outcome === "fail") return false;
+  if (isRead(operation)) return false;
   return f === "write" || outcome === "ok" || (asked as readonly Value[])[0] !== madeBy(operation);
 }
 

@@ -134,7 +134,7 @@ const twoHolders: Pair[] = ["get /lock", "exists /zz"].flatMap((read) => [
 
 const returningWrites: Pair[] = ["set /a old", "create /b x", "multi set /a old; create /b y"].map((write) => ({
   name: `a write of an older connection takes effect after an answer on the new one: ${write}`,
-  property: "C2",
+  property: "P4",
   black: null,
   script: `
     1 create /a 0

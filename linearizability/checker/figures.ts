@@ -28,7 +28,7 @@ export interface Figures {
   readonly recoveriesMs: readonly { readonly fault: string; readonly ms: number | null }[];
 }
 
-const BUCKET_US = 500_000;
+export const BUCKET_US = 500_000;
 /** Throughput is averaged over this many buckets to smooth bursts. */
 const WINDOW = 5;
 const DEFAULT_COMPLETED = 10;
@@ -53,7 +53,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
     const at = operations.invoked[i]!;
     if (outcome === Outcome.ok) ok++;
     else if (outcome === Outcome.fail) failed++;
-    if (outcome !== Outcome.info) answers[Math.floor(operations.completed[i]! / BUCKET_US)]!++;
+    if (operations.isAnswered(i)) answers[Math.floor(operations.completed[i]! / BUCKET_US)]!++;
     if (at < loadFrom) continue;
     if (at <= loadTo) offered++;
     for (; band < bands.length && bands[band]!.from <= at; band++) bandEnd = Math.max(bandEnd, bands[band]!.to);
@@ -83,9 +83,10 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
 export function doubtsOf(history: History, manifest: RunManifest, figures: Figures): Doubt[] {
   const { floors } = manifest;
   const doubts: Doubt[] = [];
-  const vacuous = (summary: string): void => void doubts.push({ reason: "vacuous", summary });
+  const vacuous = (summary: string): void => void doubts.push({ reason: "too little happened", summary });
   const silent = manifest.servers.filter((id) => !history.digests.some(({ server }) => server === id));
-  if (silent.length > 0) vacuous(`Without a digest of its tree at the end: server ${silent.join(", ")}.`);
+  if (silent.length > 0 && manifest.promises !== "zookeeper")
+    vacuous(`Without a digest of its tree at the end: server ${silent.join(", ")}.`);
   const completed = figures.ok + figures.failed;
   const wanted = floors.completed ?? DEFAULT_COMPLETED;
   if (completed < wanted) vacuous(`Only ${completed} operations were answered; ${wanted} are the least.`);
@@ -101,13 +102,11 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     recoveryWithinMs = DEFAULT_WITHIN_MS,
   } = floors;
   if (figures.offeredPerSecond < offeredPerSecond) {
-    vacuous(
-      `${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ${offeredPerSecond} is the floor.`,
-    );
+    vacuous(`${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ${offeredPerSecond} are needed.`);
   }
   if (figures.determinateShare < determinateShare) {
     const [share, floor] = [percent(figures.determinateShare), percent(determinateShare)];
-    vacuous(`${share} of the operations outside faults ended determinate; ${floor} is the floor.`);
+    vacuous(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
   }
   for (const { fault, ms } of recoveredShare > 0 ? figures.recoveriesMs : []) {
     if (ms !== null && ms <= recoveryWithinMs) continue;
@@ -154,10 +153,20 @@ function recoveries(
     let at = Math.ceil(band.to / BUCKET_US);
     while ((at + WINDOW) * BUCKET_US <= next && rate(at, WINDOW) < usual * share) at++;
     const fault = `${band.fault} (${band.nemesis})`;
-    if ((at + WINDOW) * BUCKET_US <= next) recovered.push({ fault, ms: (at * BUCKET_US - band.to) / 1000 });
-    else if (next - band.to > DEFAULT_WITHIN_MS * 1000) recovered.push({ fault, ms: null });
+    // The average can be reached by a burst at the end of its window.
+    const first = at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
+    if ((at + WINDOW) * BUCKET_US <= next) recovered.push({ fault, ms: (first * BUCKET_US - band.to) / 1000 });
+    else if (next - band.to > (band.to > band.from ? (WINDOW + 2) * BUCKET_US : DEFAULT_WITHIN_MS * 1000))
+      recovered.push({ fault, ms: null });
   }
   return recovered;
+}
+
+export function describeFigures(figures: Figures): string {
+  const [operations, ok, failed, unknown] = [figures.operations, figures.ok, figures.failed, figures.unknown].map(
+    (it) => it.toLocaleString("en"),
+  );
+  return `${operations} operations: ${ok} ok, ${failed} failed, ${unknown} unknown; ${figures.faults} faults, ${figures.leaderChanges} leader changes`;
 }
 
 function percent(share: number): string {

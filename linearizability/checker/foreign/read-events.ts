@@ -1,0 +1,91 @@
+/** Reads the events of another system's history, and refuses all that its model does not understand. */
+import { parseEdn, parseEdnHistory, printEdn } from "./edn.ts";
+import { ForeignError, type ForeignEvent, isPair, isRead, isScalar, type Value } from "./events.ts";
+
+export type ModelName = "register" | "kv";
+export type Format = "jepsen" | "edn";
+
+export const formatOf = (text: string): Format => (/^(\s|;.*\n|[[(])*(#[\w.]+\s*)?\{/.test(text) ? "edn" : "jepsen");
+
+type Shape = readonly [wanted: string, fits: (value: Value) => boolean];
+const SCALAR: Shape = ["nil, an integer, a string, a keyword or a boolean", isScalar];
+const TEXT: Shape = ["a string", (value) => typeof value === "string"];
+
+const SHAPES: Readonly<Record<ModelName, ReadonlyMap<string, Shape>>> = {
+  register: new Map([
+    ["read", SCALAR],
+    ["write", SCALAR],
+    ["cas", [`[from to], each ${SCALAR[0]}`, (value) => isPair(value) && value.every(isScalar)]],
+  ]),
+  kv: new Map([
+    ["get", ["a string or nil", (value) => value === null || TEXT[1](value)]],
+    ["put", TEXT],
+    ["append", TEXT],
+  ]),
+};
+
+/** Throws ForeignError. */
+export function readEvents(text: string, model: ModelName, format: Format): ForeignEvent[] {
+  const parsed = format === "jepsen" ? parseLog(text) : parseEdnHistory(text);
+  const shapes = SHAPES[model];
+  const unknown = parsed.find(({ f }) => !shapes.has(f));
+  if (unknown)
+    throw new ForeignError(
+      unknown.line,
+      `the model ${model} knows :${[...shapes.keys()].join(", :")}, and not :${unknown.f}.`,
+    );
+  const [first] = parsed;
+  const hasTuples = first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
+  const events = hasTuples ? parsed.map(withKey) : parsed;
+  for (const { f, type, key, value, line } of events) {
+    const [wanted, fits] = shapes.get(f)!;
+    if ((type === "invoke" || (type === "ok" && isRead({ f }))) && !fits(value))
+      throw new ForeignError(line, `the value of :${f} must be ${wanted}.`);
+    if (type === "invoke" && (key === "") !== (events[0]!.key === ""))
+      throw new ForeignError(line, "either every operation has a key, or none.");
+  }
+  return events;
+}
+
+/** With jepsen.independent, a value is `[key value]`. */
+function withKey(event: ForeignEvent): ForeignEvent {
+  const { type, value, line } = event;
+  if (isPair(value) && isScalar(value[0])) return { ...event, key: printEdn(value[0]), value: value[1] };
+  if (type === "fail" || type === "info") return event;
+  throw new ForeignError(line, "expected [key value], as in the first operation. A register cannot hold a vector.");
+}
+
+/** `INFO  jepsen.util - 3 :invoke :cas [1 2]`; the text before the process is optional, and so is an error after the value. */
+const EVENT = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)$/;
+const ALMOST_EVENT = /(?:^|[-:]\s)\s*\w+\s+:\w+(\s+:|$)/;
+
+/** A log has other lines too. A plain history has none. */
+function parseLog(text: string): ForeignEvent[] {
+  const isLog = /\bjepsen\.\w+/.test(text);
+  return text.split("\n").flatMap((raw, at): ForeignEvent[] => {
+    const [content, line] = [raw.trim(), at + 1];
+    const [, process, type, f, rest] = EVENT.exec(content) ?? [];
+    if (process?.endsWith("nemesis") || /^([;#]|$)/.test(content)) return [];
+    if (process === undefined && isLog && !ALMOST_EVENT.test(content)) return [];
+    if (process === undefined)
+      throw new ForeignError(
+        line,
+        'expected a process, a type, a function and a value, such as "3 :invoke :cas [1 2]".',
+      );
+    try {
+      const values = type === "fail" || type === "info" ? [null] : parseEdn(rest!);
+      return [
+        {
+          process,
+          type: type as ForeignEvent["type"],
+          f: f!,
+          key: "",
+          value: values.length > 0 || (type === "ok" && isRead({ f: f! })) ? values[0] : null,
+          line,
+        },
+      ];
+    } catch {
+      throw new ForeignError(line, `expected a value in EDN, and not ${rest}`);
+    }
+  });
+}

@@ -1,0 +1,95 @@
+/** How faults reach the servers of an ensemble that somebody else has started: a module, shell commands, or containers. */
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { execa } from "execa";
+import { UsageError } from "../../../src/cli/command-line.ts";
+import { messageOf } from "../../../src/common/errors.ts";
+import { containerEngine, quoted } from "../shell.ts";
+
+/** One address of the connect string. Ids count from 1, in its order. */
+export interface Address {
+  readonly id: number;
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Each fault, and what ends it. */
+const PAIRS = [
+  ["stop", "start"],
+  ["pause", "resume"],
+  ["isolate", "rejoin"],
+] as const;
+export type Action = (typeof PAIRS)[number][number];
+export const ACTIONS: readonly Action[] = PAIRS.flat();
+
+/** A function returns, or resolves, when its work is done, and throws if that fails. */
+export type Adapter = Partial<Record<Action, (server: Address) => unknown>>;
+
+export interface AdapterOptions extends Partial<Record<Action, string>> {
+  readonly adapter?: string;
+  readonly containers?: readonly string[];
+}
+
+/** The nemeses that work on a given ensemble, by the action that they need. */
+const NEMESES: readonly (readonly [Action | null, ...nemeses: string[]])[] = [
+  ["stop", "kill-leader", "kill-one", "kill-quorum", "kill-all", "kill-loop", "stop-one", "rolling-restart"],
+  ["pause", "pause-leader", "pause-one", "pause-all"],
+  ["isolate", "partition-leader", "partition-one"],
+  [null, "partition-clients", "connection-storm", "slow-readers"],
+];
+
+/** A sentence why this nemesis cannot run; null if it can. */
+export function adapterLacks(adapter: Adapter, nemesis: string): string | null {
+  const [action] = NEMESES.find((row) => row.includes(nemesis)) ?? [];
+  if (action === undefined) return "it needs servers that this command starts itself";
+  if (action === null || adapter[action]) return null;
+  return `it needs --${PAIRS.find(([fault]) => fault === action)!.join(" and --")}, or an adapter with these`;
+}
+
+/** Commands take the place of the module's functions, and those of the containers'. @throws UsageError */
+export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
+  const adapter = {
+    ...(options.containers && ofContainers(options.containers)),
+    ...(options.adapter && (await ofModule(options.adapter))),
+  } as Adapter;
+  for (const action of ACTIONS) {
+    const line = options[action];
+    if (line !== undefined) adapter[action] = (server) => inShell(line, server);
+  }
+  const half = PAIRS.find(([fault, cure]) => !adapter[fault] !== !adapter[cure]);
+  if (half)
+    throw new UsageError(`"${half[0]}" and "${half[1]}" are needed together, so that every fault can be ended.`);
+  return adapter;
+}
+
+/** A server that the command leaves behind must outlive this process and its Ctrl-C, and must not keep a pipe open. */
+function inShell(line: string, server: Address): Promise<unknown> {
+  const filled = line.replaceAll(/\{(id|host|port)\}/g, (_, name: keyof Address) => quoted(String(server[name])));
+  return execa("sh", ["-c", filled], { detached: true, stdio: "ignore" });
+}
+
+function ofContainers(names: readonly string[]): Adapter {
+  const engine = containerEngine();
+  const run =
+    (...args: string[]) =>
+    ({ id }: Address) =>
+      execa(engine, [...args, names[id - 1]!], { detached: true });
+  // `pause` freezes all processes of a container, but needs cgroups. A signal reaches only the first.
+  return {
+    stop: (server) => run("kill")(server).then(() => run("wait")(server)),
+    start: run("start"),
+    pause: (server) => run("pause")(server).catch(() => run("kill", "--signal=STOP")(server)),
+    resume: (server) => run("unpause")(server).catch(() => run("kill", "--signal=CONT")(server)),
+  };
+}
+
+async function ofModule(file: string): Promise<Adapter> {
+  const module = await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
+    throw new UsageError(`The adapter ${file} cannot be loaded: ${messageOf(error)}`);
+  });
+  const exported = module.default ?? module;
+  const actions = ACTIONS.filter((action) => typeof exported[action] === "function");
+  if (actions.length === 0)
+    throw new UsageError(`The adapter ${file} exports none of the functions ${ACTIONS.join(", ")}.`);
+  return Object.fromEntries(actions.map((action) => [action, (server: Address) => exported[action](server)]));
+}

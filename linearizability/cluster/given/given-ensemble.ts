@@ -1,0 +1,258 @@
+/** A testbed made of an ensemble that runs already. Clients stay below one new znode, which is removed at the end. */
+import { randomUUID } from "node:crypto";
+import { copyFileSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { UsageError } from "../../../src/cli/command-line.ts";
+import { askFourLetterWord } from "../../../src/cli/four-letter-query.ts";
+import { systemWorld } from "../../../src/client/system/system-world.ts";
+import { messageOf } from "../../../src/common/errors.ts";
+import { exchange } from "../../../src/testing/support/tcp-client.ts";
+import { serverPath } from "../../history/run-folder.ts";
+import type { ClusterOptions } from "../cluster.ts";
+import { Network } from "../network/network.ts";
+import { type Askable, digestsOf, Roles } from "../roles.ts";
+import { inSession } from "../survey.ts";
+import { type Lift, REAL_TIME, type Role, type Sandbox, type Testbed } from "../testbed.ts";
+import { until, within } from "../until.ts";
+import type { Action, Adapter, Address } from "./adapter.ts";
+
+const ACTION_WITHIN_MS = 120_000;
+const CLEAN_WITHIN_MS = 60_000;
+
+export interface Given {
+  readonly kind: "given";
+  readonly addresses: readonly Address[];
+  /** Of the connect string. */
+  readonly chroot: string;
+  readonly adapter: Adapter;
+  /** One for each server, or none. */
+  readonly dataDirs: readonly string[];
+  /** The words of a command line that choose it. */
+  readonly args: readonly string[];
+}
+
+type Options = Pick<ClusterOptions, "seed" | "directory" | "events"> & { say(text: string): void };
+
+class GivenServer implements Askable {
+  readonly id: number;
+  readonly address: string;
+  running = true;
+  heldDown = false;
+  excused: string | null = null;
+  /** Actions happen one after the other. */
+  done: Promise<unknown> = Promise.resolve();
+  #isPaused = false;
+  readonly #at: Address;
+  readonly #perform: (action: Action) => Promise<void>;
+
+  constructor(at: Address, perform: (action: Action) => Promise<void>) {
+    this.id = at.id;
+    this.address = `${at.host.includes(":") ? `[${at.host}]` : at.host}:${at.port}`;
+    this.#at = at;
+    this.#perform = perform;
+  }
+
+  get healthy(): boolean {
+    return this.running && !this.#isPaused;
+  }
+
+  act(action: Action): Promise<unknown> {
+    this.done = this.done.then(() => this.#perform(action));
+    return this.done;
+  }
+
+  start(): void {
+    this.running = true;
+    void this.act("start");
+  }
+
+  async kill(): Promise<void> {
+    this.running = false;
+    await this.act("stop");
+  }
+
+  stop(): Promise<void> {
+    return this.kill();
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    void this.act("pause");
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    void this.act("resume");
+  }
+
+  ask(word: string): Promise<string> {
+    return askFourLetterWord(this.#at.host, this.#at.port, word);
+  }
+
+  /** Whether it gives a session and reaches its leader. This needs no four-letter word. */
+  serves(): Promise<boolean> {
+    return inSession(this.address, (zk) => zk.sync("/")).then(
+      () => true,
+      () => false,
+    );
+  }
+}
+
+function unavailable(): never {
+  throw new Error("This needs servers that the run has started itself");
+}
+
+export class GivenEnsemble implements Testbed, AsyncDisposable {
+  readonly time = REAL_TIME;
+  readonly patienceMs = REAL_TIME.nowMs;
+  readonly repairsItself = false;
+  readonly servers: readonly GivenServer[];
+  readonly ids: readonly number[];
+  readonly addresses: string;
+  readonly network: Network;
+  readonly sandbox: Sandbox;
+  name = "";
+  /** Sentences about actions that have failed, and about a znode that is left behind. */
+  readonly mishaps: string[] = [];
+  readonly #given: Given;
+  readonly #options: Options;
+  readonly #roles: Roles<GivenServer>;
+  readonly #modifiedBefore: ReadonlyMap<string, number>;
+
+  private constructor(given: Given, options: Options) {
+    this.#given = given;
+    this.#options = options;
+    this.servers = given.addresses.map((at) => new GivenServer(at, (action) => this.#perform(action, at)));
+    this.ids = this.servers.map(({ id }) => id);
+    this.addresses = this.servers.map(({ address }) => address).join() + given.chroot;
+    const ports = given.addresses.map(({ id, host, port }) => ({
+      id,
+      host,
+      client: port,
+      quorum: 0,
+      election: 0,
+      admin: 0,
+    }));
+    this.network = new Network(ports, options.seed);
+    this.sandbox = { chroot: given.chroot, root: `/zoetrope-${randomUUID().slice(0, 8)}` };
+    this.#modifiedBefore = new Map(given.dataDirs.flatMap(filesIn).map((file) => [file, statSync(file).mtimeMs]));
+    this.#roles = new Roles(this.servers, options.events.role);
+  }
+
+  /** @throws UsageError if a server does not serve */
+  static async attach(given: Given, options: Options): Promise<GivenEnsemble> {
+    const ensemble = new GivenEnsemble(given, options);
+    const { servers, addresses } = ensemble;
+    const serving = await Promise.all(servers.map((server) => server.serves()));
+    const silent = servers.filter((_, at) => !serving[at]).map(({ address }) => address);
+    if (silent.length > 0) {
+      ensemble.#roles.stop();
+      throw new UsageError(
+        `No session can be opened at ${silent.join(", ")}. Each address must serve clients, without TLS or a login.`,
+      );
+    }
+    const version = /version: ([^\s,-]+)/.exec(await servers[0]!.ask("srvr").catch(() => ""))?.[1];
+    ensemble.name = `${addresses}${version ? ` (version ${version})` : ""}`;
+    return ensemble;
+  }
+
+  get voters(): readonly GivenServer[] {
+    return this.servers.filter((server) => this.role(server) !== "observing");
+  }
+
+  get quorum(): number {
+    return Math.floor(this.voters.length / 2) + 1;
+  }
+
+  get disks(): never {
+    return unavailable();
+  }
+
+  readonly setMembers = unavailable;
+  readonly memberLine = unavailable;
+  readonly transfer = unavailable;
+  readonly drift = unavailable;
+  readonly clientWorld = () => systemWorld;
+  readonly digests = digestsOf;
+  /** Other clients may write at any time, so the servers need not come to one zxid. */
+  readonly lastZxid = async () => null;
+
+  role(server: GivenServer): Role {
+    return this.#roles.of(server);
+  }
+
+  leader(timeoutMs?: number): Promise<GivenServer> {
+    return this.#roles.leader(timeoutMs);
+  }
+
+  async serves(timeoutMs: number): Promise<void> {
+    await Promise.all(
+      this.servers.map((it) => it.done.then(() => until(`${it.address} to serve`, () => it.serves(), { timeoutMs }))),
+    );
+  }
+
+  async isolate(server: GivenServer): Promise<Lift> {
+    await server.act("isolate");
+    return () => server.act("rejoin");
+  }
+
+  probe({ id }: GivenServer, _port: unknown, bytes: Buffer, forMs: number): Promise<unknown> {
+    return exchange(this.network.clientLinks.find(({ to }) => to === id)!.port, [bytes], forMs);
+  }
+
+  /** Copies the logs that were written during the run. Of a snapshot only the name is needed: it explains a gap. */
+  copyLogs(): void {
+    for (const [at, dataDir] of this.#given.dataDirs.entries()) {
+      const folder = serverPath(this.#options.directory, at + 1);
+      mkdirSync(folder, { recursive: true });
+      for (const file of filesIn(dataDir).filter((it) => statSync(it).mtimeMs !== this.#modifiedBefore.get(it))) {
+        if (basename(file).startsWith("log.")) copyFileSync(file, join(folder, basename(file)));
+        else writeFileSync(join(folder, basename(file)), "");
+      }
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#roles.stop();
+    await Promise.all([this.network.close(), ...this.servers.map(({ done }) => done)]);
+    const { chroot, root } = this.sandbox;
+    const isGone = () =>
+      inSession(
+        this.addresses,
+        async (zk) => {
+          await zk.sync(root);
+          if (await zk.exists(root)) await zk.deleteAll(root);
+          return true;
+        },
+        CLEAN_WITHIN_MS,
+      ).catch(() => false);
+    await until("the removal", isGone, { timeoutMs: CLEAN_WITHIN_MS, everyMs: 1000 }).catch(() =>
+      this.#failed(`The run's znode could not be removed. In a ZooKeeper shell, type: deleteall ${chroot}${root}`),
+    );
+  }
+
+  #failed(sentence: string): void {
+    this.mishaps.push(sentence);
+    this.#options.say(sentence);
+  }
+
+  async #perform(action: Action, at: Address): Promise<void> {
+    const server = this.servers[at.id - 1]!;
+    try {
+      await within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
+      if (action === "start") this.#options.events.started(server);
+      if (action === "stop") {
+        this.#roles.forget(server);
+        this.#options.events.ended(server, "by the adapter", true);
+      }
+    } catch (error) {
+      this.#failed(`"${action}" of server ${at.id} (${server.address}) has failed: ${messageOf(error)}`);
+    }
+  }
+}
+
+/** The logs and snapshots at any depth. */
+export function filesIn(dataDir: string): string[] {
+  const names = readdirSync(dataDir, { recursive: true, encoding: "utf8" });
+  return names.filter((name) => /^(log|snapshot)\.[0-9a-f]+/.test(basename(name))).map((name) => join(dataDir, name));
+}

@@ -1,0 +1,51 @@
+/** Checks what a command line says of an ensemble that runs already. */
+import { basename } from "node:path";
+import { UsageError } from "../../../src/cli/command-line.ts";
+import { parseConnectString } from "../../../src/client/connection/connect-string.ts";
+import { messageOf } from "../../../src/common/errors.ts";
+import { argsOf } from "../shell.ts";
+import { ACTIONS, type AdapterOptions, adapterOf } from "./adapter.ts";
+import { filesIn, type Given } from "./given-ensemble.ts";
+
+interface GivenOptions extends AdapterOptions {
+  readonly connect?: string;
+  readonly dataDirs?: readonly string[];
+}
+
+/** null without a connect string. @throws UsageError */
+export async function givenOf(options: GivenOptions): Promise<Given | null> {
+  const { connect, adapter, containers, dataDirs } = options;
+  const args = argsOf({
+    connect,
+    adapter,
+    containers,
+    "data-dirs": dataDirs,
+    ...Object.fromEntries(ACTIONS.map((it) => [it, options[it]])),
+  });
+  if (connect === undefined) {
+    if (args.length > 0) throw new UsageError(`${args[0]} needs --connect.`);
+    return null;
+  }
+  const { servers, chroot } = orUsageError(() => parseConnectString(connect));
+  if ([containers, dataDirs].some((list) => list !== undefined && list.length !== servers.length))
+    throw new UsageError(
+      `--containers and --data-dirs need one entry for each of the ${servers.length} addresses, in their order.`,
+    );
+  if (dataDirs !== undefined && chroot !== "")
+    throw new UsageError("--data-dirs needs a connect string without a chroot.");
+  for (const dataDir of dataDirs ?? [])
+    if (!orUsageError(() => filesIn(dataDir)).some((file) => basename(file).startsWith("snapshot.")))
+      throw new UsageError(
+        `There is no snapshot below ${dataDir}. Name a folder that contains the server's dataDir and dataLogDir.`,
+      );
+  const addresses = servers.map(({ host, port }, at) => ({ id: at + 1, host, port }));
+  return { kind: "given", addresses, chroot, adapter: await adapterOf(options), dataDirs: dataDirs ?? [], args };
+}
+
+function orUsageError<T>(attempt: () => T): T {
+  try {
+    return attempt();
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+}

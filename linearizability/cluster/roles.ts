@@ -1,0 +1,79 @@
+/** Follows the roles of servers by asking them four-letter words. */
+import { type Machine, ROLE_OF_MODE, type Role } from "./testbed.ts";
+import { until } from "./until.ts";
+
+const POLL_MS = 400;
+
+export interface Askable extends Machine {
+  ask(word: string): Promise<string>;
+}
+
+export class Roles<Server extends Askable> {
+  readonly #servers: readonly Server[];
+  readonly #changed: (server: Server, role: Role, epoch: number | null) => void;
+  readonly #known = new Map<Server, { readonly role: Role; readonly epoch: number | null }>();
+  readonly #poll: NodeJS.Timeout;
+
+  /** `changed` gets an epoch only for a leader. */
+  constructor(servers: readonly Server[], changed: (server: Server, role: Role, epoch: number | null) => void) {
+    this.#servers = servers;
+    this.#changed = changed;
+    // A server that does not answer must not delay the questions to the others.
+    const asked = new Set<Server>();
+    this.#poll = setInterval(() => {
+      for (const server of servers.filter((it) => !asked.has(it))) {
+        asked.add(server);
+        void this.ask(server).then(() => asked.delete(server));
+      }
+    }, POLL_MS);
+  }
+
+  stop(): void {
+    clearInterval(this.#poll);
+  }
+
+  /** As last observed. */
+  of(server: Server): Role {
+    return (server.running && this.#known.get(server)?.role) || "looking";
+  }
+
+  leader(timeoutMs = 15_000): Promise<Server> {
+    return until("a leader", () => this.#servers.find((it) => it.healthy && this.of(it) === "leading"), { timeoutMs });
+  }
+
+  async ask(server: Server): Promise<Role> {
+    const answer = await askIfHealthy(server, "srvr");
+    const role = ROLE_OF_MODE[/^Mode: (.+)$/m.exec(answer)?.[1] ?? ""] ?? "looking";
+    // A missing answer proves nothing: the server may be busy or about to be paused.
+    if (answer !== "" && server.healthy) this.set(server, role, Math.floor((zxidIn(answer) ?? 0) / 2 ** 32));
+    return role;
+  }
+
+  set(server: Server, role: Role, anyEpoch: number): void {
+    const [known, epoch] = [this.#known.get(server), role === "leading" ? anyEpoch : null];
+    // A new epoch is recorded even if the same server leads again.
+    if (known?.role === role && (epoch ?? 0) <= (known.epoch ?? 0)) return;
+    this.#known.set(server, { role, epoch });
+    this.#changed(server, role, epoch);
+  }
+
+  forget(server: Server): void {
+    this.#known.delete(server);
+  }
+}
+
+const askIfHealthy = async (server: Askable, word: string): Promise<string> =>
+  server.healthy ? server.ask(word).catch(() => "") : "";
+
+function zxidIn(answer: string): number | null {
+  const zxid = /^Zxid: 0x([0-9a-f]+)$/m.exec(answer)?.[1];
+  return zxid === undefined ? null : Number.parseInt(zxid, 16);
+}
+
+export const lastZxidOf = async (server: Askable): Promise<number | null> => zxidIn(await askIfHealthy(server, "srvr"));
+
+/** Digest by zxid, for every 128th txn that the server remembers. */
+export async function digestsOf(server: Askable): Promise<ReadonlyMap<number, string>> {
+  const lines = [...(await askIfHealthy(server, "hash")).matchAll(/^([0-9a-f]+): (-?\d+)$/gm)];
+  return new Map(lines.map(([, zxid, digest]) => [Number.parseInt(zxid!, 16), digest!]));
+}

@@ -1,0 +1,376 @@
+/**
+ * Plays a path: one real server process among four peers, which are production's servers on the simulated host. The path decides the
+ * elections, when each packet of a handshake arrives, and when the peers' disks work. So the server gets only what correct peers can send.
+ */
+import { mkdirSync, mkdtempSync, watch } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Epoch, PeerState, SessionId, Vote } from "../../spec/vocabulary.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { PacketType, writeRequestPacket } from "../../src/common/protocol/quorum/quorum-packet.ts";
+import { parseConfig, withMyId } from "../../src/server/config/config.ts";
+import { VirtualClock } from "../../src/testing/host/clock.ts";
+import { SimServer } from "../../src/testing/host/sim-server.ts";
+import { Random } from "../../src/testing/random.ts";
+import { bytesOf, create, type RawRequest } from "../../src/testing/support/raw-requests.ts";
+import { CpuAdjustedClock } from "../cluster/cpu-adjusted-clock.ts";
+import { Ensemble } from "../cluster/ensemble.ts";
+import type { ServerPorts } from "../cluster/ports.ts";
+import { ServerProcess } from "../cluster/server-process.ts";
+import type { System } from "../cluster/system.ts";
+import { sleep } from "../cluster/until.ts";
+import { serverLine, zooCfg } from "../cluster/zoo-cfg.ts";
+import { Judge } from "./judge.ts";
+import type { Link } from "./link.ts";
+import { after, DECISIONS, type Position, START, STEPS, type Step } from "./paths.ts";
+import { readStored } from "./stored.ts";
+import { SERVER, Switchboard } from "./switchboard.ts";
+
+/** These peers take part in every epoch, and are a quorum. The straggler joins only when the server leads. */
+const [STRAGGLER, ...REGULARS] = [1, 2, 3, 4] as const;
+const MANY = 200;
+/** No timeout of Zab ends within the time that the server has for an answer. */
+const SETTINGS = ["tickTime=100", "initLimit=3000", "syncLimit=3000", "preAllocSize=64", "zoetrope.suspectAfter=0"];
+const ANSWER_WITHIN_MS = 20_000;
+const SESSION_MS = 3_600_000;
+/** The server gets so long to act on the last packets, before a fault and after a finding. */
+const REACTION_MS = { fault: 15, finding: 150 };
+
+export interface Played extends Pick<Judge, "findings" | "counts" | "story"> {
+  /** Up to the first finding. */
+  readonly path: readonly Step[];
+  readonly log: string;
+}
+
+class Ended extends Error {}
+
+/** `ports`: of five servers. @throws UsageError if the server does not start */
+export async function play(system: System, ports: readonly ServerPorts[], steps: Iterable<Step>): Promise<Played> {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-peers-"));
+  const server = new ServerProcess({
+    ...system,
+    ports: ports[SERVER - 1]!,
+    directory,
+    zooCfg: configOf(SERVER, ports, directory),
+  });
+  await using _ = new Ensemble([server], directory);
+  return await new Player(server, ports).play(steps);
+}
+
+function configOf(id: number, ports: readonly ServerPorts[], dataDir: string): string {
+  return zooCfg(dataDir, ports[id - 1]!.client, [...SETTINGS, ...ports.map((it) => serverLine(it))]);
+}
+
+const isMoreRecent = (one: Vote, other: Vote): boolean => (one.peerEpoch - other.peerEpoch || one.zxid - other.zxid) > 0;
+
+class Player {
+  readonly #server: ServerProcess;
+  readonly #peers: readonly SimServer[];
+  readonly #clock = new VirtualClock();
+  readonly #judge = new Judge(() => this.#frozen(() => readStored(this.#server.filesDir)));
+  readonly #network: Switchboard;
+  readonly #patienceMs = new CpuAdjustedClock(() => [process.pid, ...(this.#server.running ? [this.#server.pid] : [])])
+    .nowMs;
+  #position = START;
+  /** The leader's vote. */
+  #elected!: Vote;
+  #session: SessionId | null = null;
+  #requests = 0;
+  #isRestarting = false;
+
+  constructor(server: ServerProcess, ports: readonly ServerPorts[]) {
+    this.#server = server;
+    this.#network = new Switchboard(ports, this.#clock, this.#judge);
+    this.#peers = [STRAGGLER, ...REGULARS].map(
+      (id) =>
+        new SimServer({
+          ...{
+            name: String(id),
+            clock: this.#clock,
+            network: this.#network,
+            random: new Random(id),
+            diskDelayMs: () => 0.1,
+          },
+          config: withMyId(
+            parseConfig(`${configOf(id, ports, "/data")}commitLogCount=${1.5 * MANY}`, "zoo.cfg"),
+            String(id),
+          ).config,
+          report: ({ level, message, data }) => {
+            if (level === "error" && data?.["code"] !== "DISK_STALLED")
+              this.#judge.require(
+                "NoUnexpectedMessage",
+                false,
+                "A peer reports an error",
+                `${message} ${JSON.stringify(data)}`,
+              );
+          },
+        }),
+    );
+  }
+
+  async play(steps: Iterable<Step>): Promise<Played> {
+    const [server, judge] = [this.#server, this.#judge];
+    const path: Step[] = [];
+    mkdirSync(server.filesDir);
+    const watcher = watch(server.filesDir, (_, name) => name === "currentEpoch" && judge.files());
+    server.on("ended", (how, expected) =>
+      judge.require(
+        "Progress",
+        expected,
+        this.#isRestarting ? "It does not start again after a crash" : "It ends by itself",
+        `It has ended with ${how}.`,
+      ),
+    );
+    try {
+      await this.#network.open();
+      server.start();
+      for (const peer of this.#peers) peer.start();
+      await this.#ballot().catch(() =>
+        Promise.reject(new UsageError(`The server does not start to vote. Its output:\n${server.log.slice(-2000)}`)),
+      );
+      for (const step of steps) {
+        path.push(step);
+        await this.#take(step);
+      }
+      await this.#finish();
+    } catch (error) {
+      if (!(error instanceof Ended)) throw error;
+      await sleep(REACTION_MS.finding);
+    } finally {
+      watcher.close();
+      this.#network.close();
+    }
+    return { findings: judge.findings, counts: judge.counts, story: judge.story, path, log: server.log };
+  }
+
+  /** Whatever has happened, the server must come to serve the committed tree. */
+  async #finish(): Promise<void> {
+    this.#judge.story.push("The path is over. All goes on without faults.");
+    const ending: Step[] = ["peer-leads", ...DECISIONS, "FOLLOWERINFO", "ACKEPOCH", "HISTORY_SENT", "ACK", "commit"];
+    for (const step of ending) if (after(this.#position, step) !== null) await this.#take(step);
+    await this.#compareTree();
+  }
+
+  async #take(step: Step): Promise<void> {
+    const [from, to] = [this.#position, after(this.#position, step)!];
+    this.#judge.story.push(`${step}: ${STEPS[step]}`);
+    await this.#perform(step, from, to);
+    this.#position = to;
+    if (!to.chart.hasTag("handshake")) await this.#history();
+    if (to.chart.matches("streaming") && !from.chart.matches("streaming")) await this.#compareTree();
+    this.#settle();
+  }
+
+  async #perform(step: Step, from: Position, to: Position): Promise<void> {
+    const judge = this.#judge;
+    switch (step) {
+      case "peer-leads":
+      case "server-leads":
+        return this.#elect(step === "server-leads");
+      case "EPOCH_ANNOUNCED":
+      case "SYNCHRONIZE":
+      case "SERVING":
+        return this.#decide(to.decisions);
+      case "FOLLOWERINFO":
+        await this.#join();
+        return this.#pass(1);
+      case "ACKEPOCH":
+        return this.#pass(2);
+      case "HISTORY_SENT":
+        return this.#link.allowNewLeader();
+      case "ACK":
+        if (!from.chart.matches("streaming")) return this.#pass(3);
+        return this.#until("acknowledge a txn", () => judge.acknowledged === judge.proposed);
+      case "propose":
+      case "propose-many":
+        return this.#propose(step === "propose" ? 1 : MANY);
+      case "commit":
+        this.#stallDisks(false);
+        return this.#until("commit", () => judge.committed === judge.proposed);
+      default:
+        return this.#fault(step, to.leader === null);
+    }
+  }
+
+  /** Only a server with the most recent history of a quorum is elected. */
+  async #elect(wantsServer: boolean): Promise<void> {
+    const own = await this.#ballot();
+    await this.#until("let its peers start", () => REGULARS.every((id) => this.#election(id) !== null));
+    const best = REGULARS.map((id) => this.#election(id)!.context.initialVote as Vote).reduce((a, b) =>
+      isMoreRecent(b, a) ? b : a,
+    );
+    const serverLeads = wantsServer && !isMoreRecent(best, own);
+    if (wantsServer && !serverLeads) this.#judge.story.push("  Its history is too old for that, so a peer leads.");
+    this.#elected = serverLeads ? own : best;
+    this.#judge.elected(this.#elected.zxid);
+    this.#session = null;
+    if (serverLeads) this.#network.answer(new Map(REGULARS.map((id) => [id, "LOOKING"])), own);
+    else this.#appoint(best.leader);
+    for (const id of this.#followers) this.#appoint(id);
+    await this.#until("listen as the leader", () => this.#followers.every((id) => this.#hasConnected(id)));
+  }
+
+  /** Lets the followers' handshakes go on, until the leader has made so many decisions. */
+  async #decide(decisions: number): Promise<void> {
+    const links = this.#followers.map((id) => this.#network.links.get(id)!);
+    for (const link of links) {
+      link.allowNewLeader();
+      link.allow(decisions);
+    }
+    await this.#until(`get to ${DECISIONS[decisions - 1]}`, () =>
+      links.every(({ sent, fromLeader }) => sent > decisions || fromLeader.has(PacketType.UPTODATE)),
+    );
+  }
+
+  async #join(): Promise<void> {
+    const { leader } = this.#elected;
+    if (leader === SERVER) await this.#until("let its learner go", () => this.#election(STRAGGLER) !== null);
+    const vote = leader === SERVER ? (this.#election(STRAGGLER)!.context.initialVote as Vote) : await this.#ballot();
+    // The leader would yield, unless it is established.
+    if (isMoreRecent(vote, this.#elected)) await this.#decide(DECISIONS.length);
+    if (leader === SERVER) this.#appoint(STRAGGLER);
+    else {
+      const peerEpoch = Math.max(
+        this.#elected.peerEpoch,
+        this.#peers[leader - 1]!.server!.member.peer.context.currentEpoch,
+      ) as Epoch;
+      this.#network.answer(
+        new Map(REGULARS.map((id): [number, PeerState] => [id, id === leader ? "LEADING" : "FOLLOWING"])),
+        { ...this.#elected, peerEpoch },
+      );
+    }
+    await this.#until("connect", () => this.#hasConnected(this.#learner));
+  }
+
+  async #history(): Promise<void> {
+    const isSent = () => this.#link.fromLeader.has(PacketType.NEWLEADER);
+    const peer = this.#peers[this.#elected.leader - 1];
+    this.#settle();
+    // It has to read its log. Together with the server it is still no quorum.
+    if (peer !== undefined && !isSent()) peer.isDiskStalled = false;
+    await this.#until("send a history", isSent);
+  }
+
+  async #pass(packets: number): Promise<void> {
+    await this.#until(`answer ${packets === 2 ? "LEADERINFO" : "NEWLEADER"}`, () => this.#link.sent >= packets);
+    this.#link.allow(packets);
+  }
+
+  /** A follower forwards the requests of a client. The first txn of an epoch opens its session. */
+  async #propose(count: number): Promise<void> {
+    const follower = this.#followers[0]!;
+    this.#stallDisks(true);
+    const last = (this.#session === null ? 0 : this.#judge.proposed % 2 ** 32) + count;
+    const before = this.#judge.proposed;
+    for (let left = count; left > 0; left--) {
+      const cxid = ++this.#requests;
+      const [op, write]: RawRequest =
+        this.#session === null ? [OpCode.createSession, (writer) => writer.int(SESSION_MS)] : create(`/n${cxid}`);
+      this.#session ??= ((BigInt(follower) << 56n) + BigInt(cxid)) as SessionId;
+      const request = { sessionId: this.#session, cxid, op, body: bytesOf(write) };
+      this.#network.links.get(follower)!.learnerWrote(bytesOf((writer) => writeRequestPacket(writer, request, [])));
+    }
+    await this.#until("propose", () => this.#judge.proposed > before && this.#judge.proposed % 2 ** 32 >= last);
+  }
+
+  async #fault(step: Step, endsEpoch: boolean): Promise<void> {
+    await sleep(REACTION_MS.fault);
+    this.#settle();
+    const killed = step === "server-crashes" ? this.#server.kill() : null;
+    this.#network.links.get(this.#learner)?.close();
+    if (endsEpoch) {
+      for (const peer of this.#peers) peer.crash(false);
+      this.#stallDisks(false);
+      for (const peer of this.#peers) peer.start();
+    }
+    if (killed !== null) {
+      await killed;
+      this.#network.serverEnded();
+      this.#judge.files();
+      this.#isRestarting = true;
+      this.#server.start();
+    }
+    if (endsEpoch || this.#learner === SERVER) await this.#ballot();
+    this.#isRestarting = false;
+  }
+
+  async #compareTree(): Promise<void> {
+    let nodes = 0;
+    await this.#until("serve what is committed", async () => {
+      const [, zxid, count] =
+        /^Zxid: (\w+).*^Node count: (\d+)/ms.exec(await this.#server.ask("srvr").catch(() => "")) ?? [];
+      nodes = Number(count);
+      return zxid !== undefined && this.#judge.lastTxn(Number(zxid)) === this.#judge.committed;
+    });
+    this.#judge.shows(nodes);
+  }
+
+  async #ballot(): Promise<Vote> {
+    await this.#until("look for a leader", () => this.#network.isAsked);
+    const { vote } = this.#network.ballot!;
+    this.#judge.voted(vote);
+    this.#settle();
+    return vote;
+  }
+
+  #election(id: number) {
+    const chart = this.#peers[id - 1]!.server?.member.election?.chart;
+    return chart?.matches("looking") ? chart : null;
+  }
+
+  #appoint(id: number): void {
+    // Any input begins a turn, at whose end the effects are performed.
+    this.#peers[id - 1]!.input({ type: "LISTENING", port: "client" });
+    this.#election(id)!.send({ type: "APPOINTED", vote: this.#elected });
+    this.#settle();
+  }
+
+  #stallDisks(isStalled: boolean): void {
+    for (const id of REGULARS) this.#peers[id - 1]!.isDiskStalled = isStalled;
+  }
+
+  get #followers(): number[] {
+    return REGULARS.filter((id) => id !== this.#elected.leader);
+  }
+
+  get #learner(): number {
+    return this.#elected.leader === SERVER ? STRAGGLER : SERVER;
+  }
+
+  get #link(): Link {
+    return this.#network.links.get(this.#learner)!;
+  }
+
+  #hasConnected(id: number): boolean {
+    const link = this.#network.links.get(id);
+    return link?.isOpen === true && link.sent > 0;
+  }
+
+  /** The longer the server runs on while its files are read, the less is seen of a wrong order. */
+  #frozen<T>(read: () => T): T {
+    if (!this.#server.running) return read();
+    this.#server.pause();
+    try {
+      return read();
+    } finally {
+      this.#server.resume();
+    }
+  }
+
+  /** Lets the peers work. @throws Ended after any finding */
+  #settle(): void {
+    for (const untilMs = this.#clock.nowMs + 3; this.#clock.next(untilMs); );
+    if (this.#judge.findings.length > 0) throw new Ended();
+  }
+
+  /** `what` completes "It does not". */
+  async #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+    const untilMs = this.#patienceMs() + ANSWER_WITHIN_MS;
+    for (this.#settle(); !(await holds()); this.#settle()) {
+      if (this.#patienceMs() > untilMs)
+        this.#judge.require("Progress", false, `It does not ${what}`, `It had ${ANSWER_WITHIN_MS / 1000} s.`);
+      await sleep(3);
+    }
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * Cuts some operations out of a history, together with every write that their answers can depend on. No value is adjusted: what would
+ * need further writes is left out, such as a Stat or a condition that was met. So an order that explains the whole history explains each
+ * excerpt, and an excerpt without an order proves a violation, whatever the other operations did.
+ */
+import { parentOf } from "../../spec/models/znode-tree.ts";
+import { effectsOf, withoutNumber } from "../checker/witness/effects.ts";
+import {
+  type CreateMode,
+  HISTORY_FORMAT,
+  HISTORY_VERSION,
+  type Line,
+  MODES,
+  type SubOperation,
+  type SubResult,
+} from "../history/format.ts";
+import type { History } from "../history/history.ts";
+import { isRead, isWrite, OPS, Op, type Operations, Outcome } from "../history/operations.ts";
+
+export interface Selection {
+  /** Indices of operations. */
+  readonly ops: readonly number[];
+  /** Whether these keep their Stats, conditions, sequence numbers and whole lists of children. */
+  readonly isExact: boolean;
+  /** This client keeps its watches and events on this znode. All others are left out. */
+  readonly watcher?: { readonly proc: number; readonly path: string } | undefined;
+}
+
+export interface Excerpt {
+  readonly lines: readonly Line[];
+  /** Indices in the whole history, ascending. */
+  readonly ops: readonly number[];
+  readonly events: History["events"];
+}
+
+/** What a write can change: whether a znode exists, its data and ACL, its children, the names with a prefix, or a session. */
+type Aspect = `${"exists" | "content" | "children" | "numbered" | "session"} ${string}`;
+
+export class Excerpts {
+  readonly #history: History;
+  /** The writes that have, or may have, taken effect. */
+  readonly #writers = new Map<Aspect, number[]>();
+
+  constructor(history: History) {
+    const { operations } = history;
+    this.#history = history;
+    const add = (aspect: Aspect, i: number) => this.#writers.get(aspect)?.push(i) ?? this.#writers.set(aspect, [i]);
+    for (let i = 0; i < operations.count; i++) {
+      if (operations.outcome[i] === Outcome.fail) continue;
+      if (operations.op[i] === Op.closeSession) add(`session ${operations.session[i]}`, i);
+      for (const { kind, path, unnumbered } of effectsOf(operations, i)) {
+        const changesTree = kind === "create" || kind === "delete";
+        add(`${unnumbered ? "numbered" : changesTree ? "exists" : "content"} ${path}`, i);
+        if (changesTree) add(`children ${parentOf(path)}`, i);
+      }
+    }
+  }
+
+  of({ ops: chosen, isExact, watcher }: Selection): Excerpt {
+    const { operations, connections, startedAt, endedAt } = this.#history;
+    const { op, outcome, path, data } = operations;
+    const watches = this.#watchesOf(watcher);
+    const isEarly = watcher === undefined ? this.#canPrecede(chosen) : () => true;
+    const kept = new Set([...chosen, ...watches.ops]);
+    const exact = new Set(isExact ? chosen : []);
+    // A write that failed, or may have, means nothing without its conditions.
+    const isWhole = (i: number) => exact.has(i) || (isWrite(op[i]!) && outcome[i] !== Outcome.ok);
+    const needed = new Set<Aspect>();
+    const need = (aspect: Aspect): void => {
+      if (needed.has(aspect)) return;
+      needed.add(aspect);
+      for (const i of this.#writers.get(aspect) ?? []) if (isEarly(i)) kept.add(i);
+    };
+    for (const watched of watches.paths) [...existenceOf(watched), ...statOf(watched)].forEach(need);
+    // The set grows meanwhile.
+    for (const i of kept) {
+      aspectsOf(operations, i, isWhole(i)).forEach(need);
+      if (op[i] !== Op.getData || outcome[i] !== Outcome.ok) continue;
+      for (const writer of this.#writers.get(`content ${path[i]}`) ?? [])
+        if (isEarly(writer) && effectsOf(operations, writer).some((it) => it.data === data[i])) kept.add(writer);
+    }
+    const isLeftOut = (child: string) =>
+      !needed.has(`children ${parentOf(child)}`) &&
+      !needed.has(`exists ${child}`) &&
+      existenceOf(child).some((it) => this.#writers.has(it));
+    const ops = [...kept].sort((a, b) => a - b);
+    const procs = new Set(ops.map((i) => operations.proc[i]));
+    const placed = [
+      ...ops.flatMap((i) => linesOf(operations, i, { isWhole: isWhole(i), watches: watches.ops.has(i), isLeftOut })),
+      ...watches.events,
+      // When a session should have expired depends on the whole run.
+      ...connections.filter(({ proc }) => procs.has(proc)).map(({ timeoutMs: _, ...rest }) => rest),
+    ].sort((a, b) => a.line - b.line);
+    const lines = [
+      { kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt },
+      ...placed.map(({ line: _, ...rest }) => rest),
+      { kind: "end", t: endedAt, lines: placed.length + 2 },
+    ] as Line[];
+    return { lines, ops, events: watches.events };
+  }
+
+  /** Whether a write can come before one of these operations. */
+  #canPrecede(chosen: readonly number[]): (i: number) => boolean {
+    const { operations } = this.#history;
+    const { zxid, invoked, completed, outcome, op } = operations;
+    if (chosen.some((i) => zxid[i]! <= 0)) return () => true;
+    const lastZxid = Math.max(...chosen.map((i) => Math.max(zxid[i]!, operations.statOf(i)?.mzxid ?? 0)));
+    const lastUs = Math.max(...chosen.map((i) => completed[i]!));
+    // A later close proves that the session had not expired.
+    return (i) =>
+      outcome[i] === Outcome.info ? invoked[i]! <= lastUs : zxid[i]! <= lastZxid || op[i] === Op.closeSession;
+  }
+
+  /** An event does not name its watch. So a recursive watch is kept with all other watches below it. */
+  #watchesOf(watcher: Selection["watcher"]): { ops: Set<number>; paths: string[]; events: History["events"] } {
+    if (watcher === undefined) return { ops: new Set(), paths: [], events: [] };
+    const { count, proc, op, watch, path, extra } = this.#history.operations;
+    const own = Array.from({ length: count }, (_, i) => i).filter(
+      (i) => proc[i] === watcher.proc && (watch[i] === 1 || op[i]! >= Op.addWatch),
+    );
+    const isBelow = (one: string, root: string) => root === "/" || `${one}/`.startsWith(`${root}/`);
+    const roots = own.flatMap((i) =>
+      extra[i]!.watches === "persistentRecursive" && isBelow(watcher.path, path[i]!) ? path[i]! : [],
+    );
+    const isWatched = (one: string) => one === watcher.path || roots.some((root) => isBelow(one, root));
+    return {
+      ops: new Set(own.filter((i) => op[i] === Op.setWatches || isWatched(path[i]!))),
+      paths: [watcher.path, ...[...this.#writers.keys()].map((it) => it.slice(it.indexOf(" ") + 1)).filter(isWatched)],
+      events: this.#history.events.filter((event) => event.proc === watcher.proc && isWatched(event.path)),
+    };
+  }
+}
+
+const existenceOf = (path: string): Aspect[] => [`exists ${path}`, `numbered ${withoutNumber(path)}`];
+const statOf = (path: string): Aspect[] => [`content ${path}`, `children ${path}`];
+
+/** What the effect and the answer of an operation depend on, apart from the data that it reads. */
+function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[] {
+  const [op, path, hasFailed] = [operations.op[i]!, operations.path[i]!, operations.outcome[i] === Outcome.fail];
+  if (isRead(op)) return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
+  return partsOf(operations, i).flatMap(({ op: name, args, created = args.path }): Aspect[] => {
+    if (name === "create") {
+      const parent = parentOf(args.path);
+      return [
+        ...existenceOf(created),
+        ...existenceOf(parent),
+        ...(isWhole && args.mode.includes("Sequential") ? [`children ${parent}` as const] : []),
+        ...(args.mode.startsWith("ephemeral") ? [`session ${operations.session[i]}` as const] : []),
+      ];
+    }
+    const [content, children] = statOf(args.path) as [Aspect, Aspect];
+    const hasStat = name.startsWith("set") && operations.outcome[i] === Outcome.ok;
+    return [
+      ...existenceOf(args.path),
+      ...(isWhole && (hasStat || args.version !== -1) ? [content] : []),
+      ...(isWhole && (hasStat || (name === "delete" && hasFailed)) ? [children] : []),
+    ];
+  });
+}
+
+type Part = SubOperation & { readonly created?: string | undefined };
+
+/** The ops of a multi, or another write of znodes as such an op. */
+function partsOf(operations: Operations, i: number): Part[] {
+  const op = operations.op[i]!;
+  const { ops = [], results, ...more } = operations.extra[i]!;
+  if (op >= Op.multi)
+    return ops.map((part, at) => ({ ...part, created: (results?.[at] as SubResult | undefined)?.path }));
+  const args = {
+    path: operations.path[i],
+    ...((op === Op.create || op === Op.setData) && { data: operations.data[i] }),
+    ...(op === Op.create ? { mode: MODES[operations.mode[i]!] } : { version: operations.version[i] }),
+    ...more,
+  };
+  return [{ op: OPS[op], args, created: operations.created[i] ?? undefined } as Part];
+}
+
+/** All paths that an operation refers to. */
+export function pathsOf(operations: Operations, i: number): string[] {
+  const parts = partsOf(operations, i).map(({ args, created }) => created ?? args.path);
+  return parts.length > 0 || operations.path[i] === "" ? parts : [operations.path[i]!];
+}
+
+/** The same effect without a condition, and under the name that was given. */
+function unconditional({ op, args, created = args.path }: Part): SubOperation {
+  if (op !== "create") return { op, args: { ...args, version: -1 } } as SubOperation;
+  return { op, args: { ...args, path: created, mode: args.mode.replace("Sequential", "") as CreateMode } };
+}
+
+interface Detail {
+  readonly isWhole: boolean;
+  readonly watches: boolean;
+  isLeftOut(child: string): boolean;
+}
+
+function linesOf(
+  operations: Operations,
+  i: number,
+  { isWhole, watches, isLeftOut }: Detail,
+): { readonly line: number }[] {
+  const { id, proc, session, sessions, conn, server, outcome, err, data, created } = operations;
+  const [op, path] = [operations.op[i]!, operations.path[i]!];
+  const { results, children, acl, watches: kind } = operations.extra[i]!;
+  const isLost = outcome[i] === Outcome.info;
+  // Without its xid, a lost write says nothing of those before it on its connection.
+  const xid = isLost ? 0 : operations.xid[i];
+  const who = {
+    id: id[i],
+    xid,
+    proc: proc[i],
+    session: sessions.text(sessions.ids[session[i]!]!),
+    conn: conn[i],
+    server: server[i],
+  };
+  const parts = partsOf(operations, i).map((it) => (isWhole ? { op: it.op, args: it.args } : unconditional(it)));
+  const ofWatch =
+    op === Op.addWatch ? { mode: kind } : op === Op.removeWatches ? { type: kind } : watches && { watch: true };
+  const args = op === Op.multi ? { ops: parts } : (parts[0]?.args ?? (path === "" ? {} : { path, ...ofWatch }));
+  // Of a watch whose events are left out, only its place among the client's requests remains.
+  const request = op === Op.addWatch && !watches ? { op: "setWatches", args: {} } : { op: OPS[op], args };
+  const invoke = { line: operations.invokeLine[i]!, kind: "invoke", t: operations.invoked[i], ...who, ...request };
+  if (isLost) return [invoke];
+  const stat = isWhole ? operations.statOf(i) : null;
+  const res = {
+    ...(created[i] !== null && { path: created[i] }),
+    ...(op === Op.getData && { data: data[i] }),
+    ...(op === Op.getACL && { acl }),
+    ...(stat && { stat }),
+    ...(children && { children: children.filter((name) => !isLeftOut(`${path === "/" ? "" : path}/${name}`)) }),
+    ...(results && { results: isWhole ? results : (results as SubResult[]).map(({ stat: _, ...rest }) => rest) }),
+  };
+  const end =
+    outcome[i] === Outcome.ok
+      ? { kind: "ok", res }
+      : { kind: "fail", err: err[i], ...(results && { res: { results } }) };
+  const completion = {
+    line: operations.completeLine[i]!,
+    ...end,
+    t: operations.completed[i],
+    ...who,
+    zxid: operations.zxid[i],
+  };
+  return [invoke, completion];
+}
