@@ -48,7 +48,11 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   const searched = performance.now();
   // Only the witness can tell whether the leader of a stale sync had been replaced.
   const knowsSync = witness?.violations.some(({ rule }) => rule === "7 sync");
-  const ofSearch = (search?.violations ?? []).filter(({ property }) => !(knowsSync && property === "C8 sync"));
+  const ofSearch = (search?.violations ?? []).filter(
+    ({ property, ops }) =>
+      !(knowsSync && property === "C8 sync") &&
+      !witness?.violations.some((it) => it.property === property && it.ops[0] === ops[0]),
+  );
   const violations = [...(witness?.violations ?? []), ...ofSearch];
   const doubts = [...(witness?.doubts ?? []), ...(search?.doubts ?? [])];
   for (const why of witness === null ? search!.skipped.slice(0, 3) : [])

@@ -100,8 +100,12 @@ function inShell(line: string): Launcher {
 /** The container shares the host's network and the server's folder, so that proxies and checks work as for processes. */
 function inContainer(image: string, line: string): Launcher {
   const engine = containerEngine();
+  // podman's own limits are higher than a process in another container may ask for.
+  const limits = ["--ulimit=nofile=4096", "--ulimit=nproc=4096"];
   // In both cases the server's files belong to the user who runs this.
-  const own = engine.endsWith("podman") ? ["--cgroups=disabled", "--user=0"] : [`--user=${process.getuid!()}`];
+  const own = engine.endsWith("podman")
+    ? ["--cgroups=disabled", "--user=0", ...limits]
+    : [`--user=${process.getuid!()}`];
   return (file) => {
     const [name, folder] = [`zoetrope-test-${randomUUID()}`, dirname(file)];
     const options = [

@@ -42,6 +42,7 @@ class Exchange {
   received = 0;
   initial = 0;
   hasNewLeader = false;
+  truncatesToEpoch = false;
   acknowledged = 0;
   /** The packets since the last one of the handshake. UPTODATE counts as that when it has been answered. */
   lately = new Set<string>();
@@ -224,6 +225,7 @@ export class Judge implements Observer {
       case PacketType.TRUNC:
       case PacketType.SNAP:
         exchange.method = packetName(type);
+        exchange.truncatesToEpoch = type === PacketType.TRUNC && zxid > 0 && counterOf(zxid) === 0;
         if (type !== PacketType.DIFF) exchange.received = exchange.initial = this.lastTxn(zxid);
         if (link.learner === SERVER) this.#past = `an interrupted ${exchange.method}`;
         return;
@@ -244,12 +246,23 @@ export class Judge implements Observer {
     }
   }
 
+  /** The start of an epoch names no txn. After a TRUNC to it, a peer connects again to say where its history ends. */
+  beginsAgain(link: Link): boolean {
+    return link.leader === SERVER && this.#exchangeOf(link).truncatesToEpoch;
+  }
+
   closed(link: Link, by: number): void {
+    if (by !== SERVER && this.beginsAgain(link)) return;
     const [last = "connecting", ...txns] = this.#exchangeOf(link).lately;
     const when = `after ${last}${txns.includes("COMMIT") ? " and a COMMIT" : ""}`;
     const who =
       by !== SERVER ? "A peer gives up a link" : `It drops its ${link.leader === SERVER ? "learner" : "leader"}`;
-    this.require("Progress", false, `${who} ${when}`, "No fault was injected.");
+    this.suffers("Progress", `${who} ${when}`, "No fault was injected.");
+  }
+
+  /** After another finding, this would only be its consequence. */
+  suffers(invariant: string, symptom: string, detail: string): void {
+    if (this.findings.length === 0) this.require(invariant, false, symptom, detail);
   }
 
   unreadable({ message }: Error): void {
@@ -269,7 +282,7 @@ export class Judge implements Observer {
       this.require(
         "LogContinuity",
         holds,
-        `Its ${exchange.hasNewLeader ? "broadcast" : method} leaves out txns`,
+        `Its ${exchange.hasNewLeader ? "broadcast" : method} leaves out txns that ${holds || this.files().logged.includes(txn) ? "its log has" : "only its snapshot has"}`,
         `Peer ${link.learner} has got to ${hex(received)}, and needs ${hex(txn)}.`,
       );
     switch (type) {
@@ -280,7 +293,7 @@ export class Judge implements Observer {
           "PrefixConsistency",
           this.#contains(received, zxid),
           "It truncates to a txn that the learner lacks",
-          `It is ${hex(zxid)}.`,
+          `It sends TRUNC ${hex(zxid)} to peer ${link.learner}, which is at ${hex(received)}.`,
         );
         return;
       case PacketType.PROPOSAL:

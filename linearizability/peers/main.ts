@@ -26,7 +26,7 @@ const REPORTS: Readonly<Record<string, number>> = {
   "It stores currentEpoch before the history": 4643,
   "It acknowledges NEWLEADER before the history is in its files": 4646,
   "It acknowledges a txn before NEWLEADER": 4685,
-  "Its DIFF leaves out txns": 4925,
+  "Its DIFF leaves out txns that its log has": 4925,
   "After an interrupted TRUNC, its vote is ahead of its files": 5094,
 };
 

@@ -62,7 +62,8 @@ function configOf(id: number, ports: readonly ServerPorts[], dataDir: string): s
   return zooCfg(dataDir, ports[id - 1]!.client, [...SETTINGS, ...ports.map((it) => serverLine(it))]);
 }
 
-const isMoreRecent = (one: Vote, other: Vote): boolean => (one.peerEpoch - other.peerEpoch || one.zxid - other.zxid) > 0;
+const isMoreRecent = (one: Vote, other: Vote): boolean =>
+  (one.peerEpoch - other.peerEpoch || one.zxid - other.zxid) > 0;
 
 class Player {
   readonly #server: ServerProcess;
@@ -98,9 +99,8 @@ class Player {
           ).config,
           report: ({ level, message, data }) => {
             if (level === "error" && data?.["code"] !== "DISK_STALLED")
-              this.#judge.require(
+              this.#judge.suffers(
                 "NoUnexpectedMessage",
-                false,
                 "A peer reports an error",
                 `${message} ${JSON.stringify(data)}`,
               );
@@ -249,6 +249,12 @@ class Player {
     this.#settle();
     // It has to read its log. Together with the server it is still no quorum.
     if (peer !== undefined && !isSent()) peer.isDiskStalled = false;
+    await this.#until("send a history", () => isSent() || this.#judge.beginsAgain(this.#link));
+    if (!this.#judge.beginsAgain(this.#link)) return;
+    this.#link.close();
+    await this.#join();
+    await this.#pass(1);
+    await this.#pass(2);
     await this.#until("send a history", isSent);
   }
 

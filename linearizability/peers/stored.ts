@@ -12,6 +12,7 @@ export interface Stored {
   readonly acceptedEpoch: number;
   /** Of the newest snapshot that is complete. */
   readonly snapshotZxid: number;
+  readonly logged: Float64Array;
   /** The log after that snapshot. */
   readonly txns: readonly { readonly zxid: number; readonly entry: Buffer }[];
 }
@@ -40,7 +41,7 @@ export function readStored(folder: string): Stored {
     .sort((a, b) => b.zxid - a.zxid);
   const snapshotZxid = snapshots.find(({ name }) => isComplete(read(name)))?.zxid ?? 0;
   const txns = [...log.zxids].flatMap((zxid, at) => (zxid > snapshotZxid ? { zxid, entry: entryAt(log, at) } : []));
-  return { currentEpoch, acceptedEpoch, snapshotZxid, txns };
+  return { currentEpoch, acceptedEpoch, snapshotZxid, logged: log.zxids, txns };
 }
 
 function isComplete(snapshot: Buffer): boolean {

@@ -69,6 +69,7 @@ test("a wrong NOTEMPTY is shown with the child and the close that has removed it
     1 create /p 0
     2 create /p/e 0 ephemeral
     1 set /other 1
+    1 set /p 1
     2 close
     1 delete /p`;
   const { lines } = play(script, "legal");
@@ -83,6 +84,15 @@ test("a wrong NOTEMPTY is shown with the child and the close that has removed it
     "p2: closeSession → ok",
     "p1: delete /p → NOTEMPTY",
   ]);
+});
+
+test("answers that follow from a wrong refusal are no further anomalies", () => {
+  const { lines } = play("1 create /p 0\n1 get /p watch\n1 delete /p v7\n1 ls /\n1 create /p/c 0\n1 get /p/c", "legal");
+  const history = historyOf(JSON.parse(JSON.stringify(lines).replace('"version":7', '"version":0')));
+  const { violations } = checkHistory(history, OPTIONS);
+  expect(new Set(violations.map(({ ops }) => describeOp(history.operations, ops[0]!)))).toEqual(
+    new Set(["p1: delete /p if version 0 → BADVERSION"]),
+  );
 });
 
 function planted(seed: number, plant: Plant): Line[] {

@@ -42,10 +42,12 @@ export function minimise(history: History, target: Violation, options: Omit<Chec
     .flatMap((ops) => [false, true].map((isExact) => ({ ops, isExact, watcher })))
     .find(shows);
   if (first === undefined) return { proof: null, ops: ascending(named) };
+  // Beside a wrong write, the checker only names the last writes before it.
+  const spokenOf = target.rule === "4 replay" || target.rule === "search" ? [culprit] : named;
   const core = shrink(first.ops, {
     groups: [(i) => !isWrite(operations.op[i]!)],
     without: (kept, gone) => {
-      const ops = kept.filter((i) => !gone(i) || named.includes(i));
+      const ops = kept.filter((i) => !gone(i) || spokenOf.includes(i));
       return ops.length < kept.length && !isSpent() && shows({ ...first, ops }) ? ops : kept;
     },
     isSpent,
@@ -53,7 +55,7 @@ export function minimise(history: History, target: Violation, options: Omit<Chec
   const proof = excerpts.of({ ...first, ops: core });
   const earlier = proof.ops.filter((i) => i < culprit).reverse();
   const drawn =
-    proof.ops.length <= MOST_DRAWN ? proof.ops : [...new Set([...named, ...core, ...earlier])].slice(0, MOST_DRAWN);
+    proof.ops.length <= MOST_DRAWN ? proof.ops : [...new Set([...spokenOf, ...core, ...earlier])].slice(0, MOST_DRAWN);
   return { proof, ops: ascending(drawn) };
 }
 

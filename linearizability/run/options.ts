@@ -10,7 +10,7 @@ import { givenOf } from "../cluster/given/options.ts";
 import { SYSTEM_OPTIONS, systemOf } from "../cluster/system.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { planRun, type RunPlan, strikesIn, TIERS, type Tier, tierPlans } from "./tiers.ts";
+import { FAULT_SECONDS, planRun, type RunPlan, strikesIn, TIERS, type Tier, tierPlans } from "./tiers.ts";
 
 interface Described {
   readonly name: string;
@@ -18,7 +18,7 @@ interface Described {
 }
 
 /** The options that ask for one run instead of a tier. */
-const SINGLE_RUN = ["workload", "nemesis", "seconds", "servers"];
+const SINGLE_RUN = ["workload", "nemesis", "seconds", "faultSeconds", "servers"];
 const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name as Tier, about }));
 
 export const command = commandLine(
@@ -43,7 +43,7 @@ export const command = commandLine(
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")
-      .conflicts(["tier", "peer", "command", "image", "connect", "load", "workload", "nemesis"]),
+      .conflicts(["tier", "peer", "command", "image", "connect", "load", "workload", "nemesis", "faultSeconds"]),
   )
   .optionsGroup("One run instead of a tier:")
   .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), ["register", "pipeline", "watch"])
@@ -54,6 +54,7 @@ export const command = commandLine(
     ["kill-leader", "pause-leader", "partition-leader"],
   )
   .option("--seconds <n>", "length of the load phase", atLeast(1), 60)
+  .option("--fault-seconds <n>", `how long a fault lasts (default: ${FAULT_SECONDS})`, atLeast(0.1))
   .option("--servers <n>", "number of servers, such as 3 or 5", integer(1), 3)
   .optionsGroup("Other servers, which it configures and starts:")
   .addOption(SYSTEM_OPTIONS.peer)
@@ -80,19 +81,27 @@ export const command = commandLine(
 
 /** @throws UsageError */
 export async function plansOf(options: OptionsOf<typeof command>): Promise<readonly RunPlan[]> {
-  const { seed = anySeed(), load, seconds, workload: workloads } = options;
-  const isDefault = (name: string) => command.getOptionValueSource(name) === "default";
+  const { seed = anySeed(), load, seconds, faultSeconds, workload: workloads } = options;
+  const isDefault = (name: string) => command.getOptionValueSource(name) !== "cli";
   const given = await givenOf(options);
   const subject = { seed, load, system: given ?? systemOf(options) };
   if (given === null && SINGLE_RUN.every(isDefault)) return tierPlans(options.tier, subject);
   const nemeses = given !== null && isDefault("nemesis") ? [NONE] : options.nemesis;
+  const plan = planRun({
+    ...subject,
+    servers: given?.addresses.length ?? options.servers,
+    seconds,
+    faultSeconds,
+    workloads,
+    nemeses,
+  });
   for (const name of nemeses.filter((it) => it !== NONE && it !== EVERYTHING)) {
     const reason = given && adapterLacks(given.adapter, name);
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
-    if (strikesIn(seconds) < 1)
-      throw new UsageError(`No fault fits into ${seconds} seconds. Ask for 20 or more, or for --nemesis none.`);
+    if (strikesIn({ ...plan, seconds: seconds - 0.5 }) < 1)
+      throw new UsageError(`No fault fits into ${seconds} seconds. Ask for more --seconds, or for --nemesis none.`);
   }
-  return [planRun({ ...subject, servers: given?.addresses.length ?? options.servers, seconds, workloads, nemeses })];
+  return [plan];
 }
 
 export function comparisonOf(options: OptionsOf<typeof command>, names: readonly string[]): ComparisonPlan {

@@ -39,7 +39,7 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
  * A few workloads share an ensemble: together they produce enough load, and each remains small enough for the search.
  */
 const GROUPS: readonly (readonly string[])[] = [
-  ["register", "set", "queue"],
+  ["register", "set", "queue", "handover"],
   ["lock", "election", "bank"],
   ["watch", "pipeline", "sessions"],
   ["register", "containers", "permissions", "read-only"],
@@ -55,6 +55,7 @@ const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "sl
 export type Subject = Pick<RunPlan, "seed" | "load" | "system">;
 
 interface Asked extends Subject {
+  readonly faultSeconds?: number | undefined;
   readonly servers: number;
   readonly seconds: number;
   readonly workloads: readonly string[];
@@ -89,7 +90,8 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
 
 const GROUPS_OF_SMOKE = ["register", "pipeline", "watch", "sessions"];
 
-const HOLD_MS = 6500;
+export const FAULT_SECONDS = 6.5;
+const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSeconds * 1000;
 const CALM_MS = 7500;
 const HEAL_MS = 8000;
 
@@ -104,11 +106,12 @@ export function planRun(asked: Asked): RunPlan {
     seconds,
     workload,
     nemesis,
+    "fault-seconds": asked.faultSeconds,
     load: load === 1 ? undefined : load,
   });
   return {
     ...asked,
-    holdMs: HOLD_MS,
+    holdMs: holdMsOf(asked),
     calmMs: CALM_MS,
     healMs: HEAL_MS,
     floors: floorsOf(asked),
@@ -117,8 +120,8 @@ export function planRun(asked: Asked): RunPlan {
 }
 
 /** Number of strikes, each followed by a pause, that fit into a run. */
-export function strikesIn(seconds: number): number {
-  return Math.floor((seconds * 1000 - QUIET_MS) / (HOLD_MS + CALM_MS));
+export function strikesIn(asked: Asked): number {
+  return Math.floor((asked.seconds * 1000 - QUIET_MS) / (holdMsOf(asked) + CALM_MS));
 }
 
 /**
@@ -127,20 +130,21 @@ export function strikesIn(seconds: number): number {
  */
 const UNCERTAIN = ["sessions", "pipeline", "limits"];
 
-function floorsOf({ seconds, workloads, nemeses, load, system }: Asked): Floors {
+function floorsOf(asked: Asked): Floors {
+  const { seconds, workloads, nemeses, load, system } = asked;
   const everything = nemeses.includes(EVERYTHING);
   const leaderNemeses = nemeses.filter((name) =>
     NEMESES.some((one) => one.name === name && one.changesLeader === true),
   );
   // Nemeses alternate, so at least this many strikes affect a leader; one of them may fall into an election.
   const share = leaderNemeses.length / Math.max(1, nemeses.length);
-  const expected = everything ? seconds / 60 : Math.floor(strikesIn(seconds) * share) - 1;
+  const expected = everything ? seconds / 60 : Math.floor(strikesIn(asked) * share) - 1;
   const aimsAtLeaders = everything || leaderNemeses.length > 0;
   // How fast another system works and recovers is its own affair.
   if (system.kind !== "zoetrope")
     return { completed: Math.ceil(10 * seconds * load), leaderChanges: Number(leaderNemeses.length > 0) };
   // Clients wait for each answer, so they send no requests while a fault stops the service.
-  const calmShare = everything ? 0.4 : 1 - (strikesIn(seconds) * HOLD_MS) / (seconds * 1000);
+  const calmShare = everything ? 0.4 : 1 - (strikesIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {
     completed: Math.floor(100 * seconds * load),
     offeredPerSecond: Math.floor(300 * load * calmShare),

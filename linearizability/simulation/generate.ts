@@ -1,11 +1,10 @@
-/** Draws schedules and changes them. Each has few kinds of acts (swarm testing: Groce et al., ISSTA 2012). */
+/** Draws schedules. Each has few kinds of acts (swarm testing: Groce et al., ISSTA 2012). */
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { Random } from "../../src/testing/random.ts";
 import { BIT_ROT } from "../nemeses/damage.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { EXACT_FAULTS, ORDINARY_ACTS } from "./acts.ts";
-import type { Moment } from "./coverage.ts";
 import {
   AIMABLE,
   CUES,
@@ -159,18 +158,6 @@ export function scheduleOf(
   };
   if (schedule.features.includes("few connections")) acts.push("guests");
   return { ...schedule, steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random) };
-}
-
-/** Repeats a run up to a moment, lets something else happen to that server right then, and goes on differently. */
-export function mutated(schedule: Schedule, { step, waitMs, server }: Moment, random: Random): Schedule {
-  const [first, ...fresh] = stepsOf(schedule, random.int(2, 14), random);
-  const { until: _, ...timed } = first!;
-  const act = random.pick(
-    random.chance(0.5) ? schedule.acts : [...CRASHES, ...DELAYS, "broken links", "kill-leader", "move", "close"],
-  );
-  const inserted = { ...timed, act, waitMs, server: random.chance(0.6) ? server : timed.server };
-  const rest = random.chance(0.3) ? schedule.steps.slice(step, step + 14) : fresh;
-  return { ...schedule, steps: [...schedule.steps.slice(0, step), inserted, ...rest] };
 }
 
 /** An episode concerns one client. Most begin when the last one is over, because faults on top of faults meet no requests. */

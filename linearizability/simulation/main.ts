@@ -11,6 +11,7 @@ import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } fr
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { argsOf, quoted } from "../cluster/shell.ts";
 import { BROKEN_OFF, Campaign } from "./campaign.ts";
 import { scheduleOf } from "./generate.ts";
 import { ACT_NAMES, describeSchedule, Schedule } from "./schedule.ts";
@@ -21,26 +22,21 @@ const PROGRESS_MS = 15_000;
 /** A longer list of what has not occurred only shows that a search was short. */
 const FEW = 12;
 const MOST_SEED = 2 ** 31 - 1;
-const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing", "unguided"];
+const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing"];
 
 const command = commandLine(
   "npm run simulate --",
   `Searches for bugs in short runs of whole ensembles in virtual time. It generates settings, requests, faults and delays, and
-  branches off where a run has reached a rare combination of chart states. A reference model judges every answer and txn.
+  aims faults at the states of the charts. A reference model judges every answer and txn.
   The first failure is shrunk to a few steps, and saved with its story and a film.
 
   Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.`,
 )
   .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
   .addOption(new Option("--runs <n>", "makes so many runs instead").argParser(integer(1)).conflicts("seconds"))
-  .option(
-    "--from <n>",
-    "the first seed; with one thread it repeats a search (default: a random one)",
-    integer(0, MOST_SEED),
-  )
+  .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
   .option("--threads <n>", "number of runs at the same time", integer(1), Math.min(4, availableParallelism()))
   .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
-  .option("--unguided", "draws every run anew")
   .option("--keep-going", "lists all failures, and shrinks none")
   .option("--counts", "shows how often each rule, excuse, act and result has occurred")
   .optionsGroup("One run:")
@@ -71,26 +67,21 @@ async function main(options: Options): Promise<number> {
 }
 
 async function search(options: Options): Promise<number> {
-  const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false, out } = options;
+  const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false } = options;
   const campaign = new Campaign();
   const failing: [Schedule, Outcome][] = [];
   const totals = () =>
-    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ${totalsOf(campaign.counts)}, ${grouped(campaign.finds.length)} combinations of states`;
+    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ${totalsOf(campaign.counts)}`;
   console.log(`Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`);
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   await campaign.run({
-    ...{ from, threads, focus, isGuided: !options.unguided },
+    ...{ from, threads, focus },
     goesOn: (begun) =>
       (keepGoing || failing.length === 0) && (runs === undefined ? cpuSeconds() < seconds : begun < runs),
-    failed: (schedule, seed, outcome) => {
-      const file = join(out, `simulated-${from}-${failing.push([schedule, outcome])}.json`);
-      const hasSeed = seed !== null && focus === undefined;
-      if (!hasSeed) {
-        mkdirSync(out, { recursive: true });
-        writeJsonFile(Schedule, file, schedule);
-      }
+    failed: (schedule, outcome) => {
+      failing.push([schedule, outcome]);
       console.log(
-        `\n${verdictOf(outcome)}\n  replay: npm run simulate -- ${hasSeed ? `--seed ${seed}` : `--schedule ${file}`} --verbose\n`,
+        `\n${verdictOf(outcome)}\n  replay: npm run simulate -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
       );
     },
   });

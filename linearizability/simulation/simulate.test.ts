@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { Random } from "../../src/testing/random.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { mutated, scheduleOf } from "./generate.ts";
+import { scheduleOf } from "./generate.ts";
 import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
@@ -46,16 +45,29 @@ test.each(WORKLOADS.map(({ name }) => name))("the workload %s runs through a cha
   expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
 });
 
-test("a run that branches off at a combination of states reaches it at the same moment", async () => {
-  const schedule = { ...CALM, acts: ["request"], steps: ["pipeline", "kill-leader", "pipeline"].map(step) };
-  const [hash, moment] = [...(await simulate(schedule)).combinations].findLast(([, { step }]) => step === 2)!;
-  const { combinations } = await simulate(mutated(schedule, moment, new Random(1)));
-  expect(combinations.get(hash)).toEqual(moment);
+test("a step that is aimed at a state of the charts hits a server in that state", async () => {
+  const aimed = {
+    ...step("kill-one", 2),
+    until: "leading.synchronization",
+    server: "the last to act",
+    waitMs: 5000,
+  } as const;
+  const lines: string[] = [];
+  await simulate({ ...CALM, steps: [step("kill-leader", 1), aimed] }, { tell: (line) => lines.push(line) });
+  const between = lines.join("\n").split(/>>> kill-\w+/)[1];
+  expect(between).toContain("synchronizing a learner");
+  expect(between).not.toContain(": leading {");
 });
 
-test("some thousand seeds have every act and feature", () => {
+test("some thousand seeds have every act, feature and workload", () => {
   const drawn = new Set(
-    Array.from({ length: 5000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [...it.acts, ...it.features]),
+    Array.from({ length: 20_000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
+      ...it.acts,
+      ...it.features,
+      ...it.workloads,
+    ]),
   );
-  expect([...ACT_NAMES, ...Object.keys(FEATURES)].filter((name) => !drawn.has(name))).toEqual([]);
+  expect(
+    [...ACT_NAMES, ...Object.keys(FEATURES), ...WORKLOADS.map(({ name }) => name)].filter((name) => !drawn.has(name)),
+  ).toEqual([]);
 });

@@ -21,7 +21,7 @@ import { Recorder } from "../run/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { type Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { ACTS, ORDINARY_ACTS } from "./acts.ts";
-import { Coverage, type Moment } from "./coverage.ts";
+import { Coverage } from "./coverage.ts";
 import { Disaster } from "./disaster.ts";
 import { Endings, whoWaits } from "./endings.ts";
 import type { Failure } from "./oracle/rules.ts";
@@ -62,11 +62,9 @@ export interface Outcome {
   /** How often each rule was evaluated, each excuse used, each act done and each request answered with each result. */
   readonly counts: ReadonlyMap<string, number>;
   /** See `Coverage`. */
-  readonly combinations: ReadonlyMap<number, Moment>;
   readonly states: ReadonlySet<string>;
-  /** Number of steps that have begun, and of events on the clock, which is about the cost of the run. */
+  /** Number of steps that have begun. */
   readonly steps: number;
-  readonly events: number;
 }
 
 /** Only one run may be under way in a thread, because thresholds are global. */
@@ -87,7 +85,7 @@ class Simulation {
   readonly #options: SimulateOptions;
   readonly #time = new VirtualTime();
   readonly #recorder = new Recorder(this.#time);
-  readonly #coverage = new Coverage(this.#time.clock);
+  readonly #coverage = new Coverage();
   readonly #admission = new FaultAdmission();
   readonly #clients: WireClient[] = [];
   readonly #cluster: SimulatedCluster;
@@ -139,8 +137,8 @@ class Simulation {
     const isOver = () => hasEnded || verdict.failures.length > 0;
     await this.#time.runUntil(isOver, LONGEST_RUN_MS).catch(this.#crashed);
     verdict.require("Progress", isOver(), () => `the run does not end: ${whoWaits(this.#cluster)}`);
-    const { combinations, states } = this.#coverage;
-    return { ...verdict, combinations, states, steps: this.#steps, events: this.#time.steps };
+    const { states } = this.#coverage;
+    return { ...verdict, states, steps: this.#steps };
   }
 
   async #run(): Promise<void> {
@@ -187,14 +185,11 @@ class Simulation {
     void disaster?.keepBackup(longestMs, end.signal).catch(this.#crashed);
     const begun: Promise<void>[] = [];
     for (const step of steps) {
-      this.#coverage.awaits(this.#steps);
       await this.#wait(step);
       this.#steps++;
       begun.push(this.#act(step, context, this.#endOf(step, end.signal)).catch(this.#crashed));
     }
-    this.#coverage.awaits(this.#steps);
     await Promise.race([Promise.all(begun), this.#time.sleep(longestMs)]);
-    this.#coverage.awaits(null);
     end.abort();
     await Promise.all(begun);
     await this.#lastingFault(context);
@@ -366,7 +361,8 @@ class Simulation {
     const { violations, doubts } = checkHistory(historyOf(this.#recorder.take()), options);
     for (const { property, anomaly, summary } of causesFirst(violations))
       verdict.fail(property, `${anomaly}: ${summary}`);
-    for (const { reason, summary } of doubts) if (reason !== "search too long") verdict.fail(`no verdict: ${reason}`, summary);
+    for (const { reason, summary } of doubts)
+      if (reason !== "search too long") verdict.fail(`no verdict: ${reason}`, summary);
   }
 
   #checkTraces(): void {

@@ -4,8 +4,6 @@ import type { Time } from "../cluster/testbed.ts";
 
 export class VirtualTime implements Time {
   readonly clock = new VirtualClock();
-  /** Number of events so far. */
-  steps = 0;
   /** Those who sleep until a signal at most. One listener per signal is much cheaper than one per sleep. */
   readonly #sleepers = new WeakMap<AbortSignal, Set<() => void>>();
   #hasWoken = true;
@@ -47,7 +45,6 @@ export class VirtualTime implements Time {
       this.#hasWoken = false;
       if (condition()) return true;
       if (!this.clock.next(untilMs)) return false;
-      this.steps++;
     }
   }
 

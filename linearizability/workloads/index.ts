@@ -3,6 +3,7 @@
 import { bank } from "./bank.ts";
 import { containers } from "./containers.ts";
 import { election } from "./election.ts";
+import { handover } from "./handover.ts";
 import { limits } from "./limits.ts";
 import { lock } from "./lock.ts";
 import { permissions } from "./permissions.ts";
@@ -29,4 +30,5 @@ export const WORKLOADS: readonly Workload[] = [
   containers,
   permissions,
   readOnly,
+  handover,
 ];

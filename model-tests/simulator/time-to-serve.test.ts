@@ -37,3 +37,21 @@ test("a follower reconnects at once when its connections to the leader break", a
   }
   expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);
 });
+
+test("a sync that waits for a quorum is answered as soon as a follower joins", async () => {
+  const world = new World({ seed: 1, servers: 3, config: "zoetrope.suspectAfter=0" });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  const [silent, late] = world.servers.filter((server) => server !== world.leader());
+  const zk = world.client({ servers: `${world.leader()!.name}:2181` });
+  await world.get(zk.connected());
+  late!.crash(false);
+  await world.run(10);
+  const synced = zk.sync("/");
+  // It answers no ping, but still tells who leads.
+  world.network.path(silent!.name, world.leader()!.name, 2888).forth.disturb({ hold: true });
+  await world.run(10);
+  late!.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  await world.get(synced, 20);
+});

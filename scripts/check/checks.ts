@@ -11,8 +11,8 @@ export type Check = { readonly name: string; readonly seconds: number } & (
 );
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
-const FROM = "--from ${TEST_SEED:-1}";
-const SIMULATE = `node build/linearizability/simulation/main.js --threads 1 ${FROM}`;
+const SEED = "${TEST_SEED:-1}";
+const SIMULATE = `node build/linearizability/simulation/main.js --threads 1 --from ${SEED}`;
 const SEARCH = "node build/model-tests/suite/main.js";
 
 /** These come first. If one fails, the others do not start. */
@@ -31,7 +31,9 @@ export const DEEP: readonly Check[] = [
   { name: "servers", seconds: 250, command: `${SEARCH} servers` },
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
   { name: "proof", seconds: 80, command: "node build/model-tests/proof/main.js" },
-  { name: "rules", seconds: 600, command: "node build/scripts/mutation/main.js rules --jobs 1 --unguided" },
+  { name: "rules", seconds: 600, command: "node build/scripts/mutation/main.js rules --jobs 1" },
+  { name: "zab", seconds: 90, command: `node build/linearizability/peers/main.js --seconds 75 --seed ${SEED}` },
+  { name: "faults", seconds: 200, tests: ["test/faults/"] },
   { name: "sessions", seconds: 130, tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"] },
   { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
   { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },

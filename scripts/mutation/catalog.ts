@@ -1,9 +1,13 @@
 /** Bugs that can be planted in the source, one per line of the files in `mutants/`. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import * as S from "effect/Schema";
+import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
+import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+const nameIn = (all: readonly { readonly name: string }[]) => S.Literal(...all.map(({ name }) => name));
 
 const SourceMutant = S.Struct({
   name: S.String,
@@ -19,7 +23,12 @@ const SourceMutant = S.Struct({
   how: S.optional(S.String),
   /** For the check `faults`: the run, and the ids of the properties of which one must be reported. */
   faults: S.optional(
-    S.Struct({ workloads: S.Array(S.String), nemesis: S.String, seed: S.Int, breaks: S.Array(S.String) }),
+    S.Struct({
+      workloads: S.Array(nameIn(WORKLOADS)),
+      nemesis: S.String.pipe(S.filter((list) => list.split(",").every(S.is(nameIn([...NEMESES, { name: NONE }]))))),
+      seed: S.Int,
+      breaks: S.Array(S.String),
+    }),
   ),
 });
 export type SourceMutant = typeof SourceMutant.Type;

@@ -48,17 +48,12 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
 }
 
 async function simulated({ directory, options }: Trial): Promise<string | null> {
-  const text = await output(directory, SIMULATE, [
-    "--threads=1",
-    "--no-explain",
-    `--out=${directory}/runs`,
-    ...options,
-  ]);
-  const [, rule, kind, run] = /^VIOLATION of (.*?)$.*replay: .* (--seed|--schedule) (\S+)/ms.exec(text) ?? [];
+  const text = await output(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
+  const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
-  if ((await output(inCheckout("."), SIMULATE, [kind!, run!, "--no-explain"])).includes("VIOLATION"))
+  if ((await output(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"])).includes("VIOLATION"))
     throw new Error(`This run fails without the mutant too:\n${text}`);
-  return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}${kind === "--seed" ? `; seed ${run}` : ""}`;
+  return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}; seed ${seed}`;
 }
 
 async function onProcesses({ directory, mutant }: Trial): Promise<string | null> {

@@ -22,10 +22,9 @@ const command = commandLine(
     "its first seed (default: one that has killed the mutant before, or else a random one)",
     integer(0),
   )
-  .option("--unguided", "lets it draw every run anew")
   .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism());
 
-await runTool(command, async (sources, { only = [""], check: checks, seconds, from, unguided, jobs }) => {
+await runTool(command, async (sources, { only = [""], check: checks, seconds, from, jobs }) => {
   const mutants = sources
     .flatMap(mutantsOf)
     .filter(({ name, check = "simulate" }) => only.some((text) => name.includes(text) || check.includes(text)));
@@ -39,11 +38,7 @@ await runTool(command, async (sources, { only = [""], check: checks, seconds, fr
     for (const mutant of queue)
       for (const check of checks ?? [mutant.check ?? "simulate"]) {
         const first = from ?? mutant.seed;
-        const options = [
-          `--seconds=${seconds}`,
-          ...(first === undefined ? [] : [`--from=${first}`]),
-          ...(unguided ? ["--unguided"] : []),
-        ];
+        const options = [`--seconds=${seconds}`, ...(first === undefined ? [] : [`--from=${first}`])];
         const startMs = performance.now();
         const finding = await copy
           .with(mutant, () => killedBy(check, { directory: copy.directory, mutant, options }))

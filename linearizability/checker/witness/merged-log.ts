@@ -15,6 +15,7 @@ import { DIGEST_VERSION } from "../../../src/server/tree/digest.ts";
 import { hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { Coverage } from "./coverage.ts";
+import { isFailedMulti } from "./requests.ts";
 import { entryAt, type ServerLog } from "./server-log.ts";
 
 const RULE = "1 logs";
@@ -232,13 +233,15 @@ function contestOf(covered: readonly Coverage[], next: readonly number[], zxid: 
   return contest;
 }
 
-/** Checksums suffice nearly always; otherwise the bytes are compared. */
 function sameEntry(a: ServerLog, i: number, b: ServerLog, j: number): boolean {
   return a.sums[i] === b.sums[j] && a.to[i]! - a.from[i]! === b.to[j]! - b.from[j]!;
 }
 
 function fork(a: ServerLog, i: number, b: ServerLog, j: number, zxid: number, findings: Findings): void {
   const [one, other] = [decodeTxn(entryAt(a, i)), decodeTxn(entryAt(b, j))];
+  // Apache turns the other parts of a failed multi into errors when it applies it, which may be before it has logged it.
+  if (isFailedMulti(one) && isFailedMulti(other) && one.sessionId === other.sessionId && one.cxid === other.cxid)
+    return;
   findings.add({
     property: "Z2 agreement",
     rule: RULE,

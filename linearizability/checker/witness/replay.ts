@@ -9,6 +9,7 @@ import {
   type ClientStat,
   type ModelNode,
   type Outcome,
+  parentOf,
   type Write,
   ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
@@ -21,8 +22,9 @@ import { Outcome as Ended, Op, STAT_WIDTH } from "../../history/operations.ts";
 import { describeDifference, quote } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { BlindReplay } from "./blind-replay.ts";
+import { effectsOf } from "./effects.ts";
 import { listsOwned, sameNames } from "./lists.ts";
-import { requestOf, textOf, writeOf } from "./requests.ts";
+import { isFailedMulti, requestOf, textOf, writeOf } from "./requests.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "./timeline.ts";
 import { blameRead, blameWrite, subjectOfWrite } from "./violated-property.ts";
 import type { WatchedChanges } from "./watched-changes.ts";
@@ -69,6 +71,10 @@ class Replay {
   #differences = 0;
   /** Znodes with a reported violation, since one wrong answer often causes others. */
   readonly #blamed = new Set<string>();
+  /** Znodes that may exist on the servers and not here, or the other way round. */
+  readonly #diverged = new Set<string>();
+  /** The last operation that differed from the reference tree. */
+  #wrongOp = -1;
 
   constructor(history: History, timeline: Timeline, watched: WatchedChanges, findings: Findings, settings: Settings) {
     this.#history = history;
@@ -123,9 +129,22 @@ class Replay {
       if (txn !== null && failed(outcome)) this.#impossible(txn, describeOutcome(outcome), zxid);
       return;
     }
-    if (txn !== null && !this.#checkTxn(i, txn, outcome)) return;
-    this.#blind?.note(i, zxid);
-    if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
+    if (txn === null || this.#checkTxn(i, txn, outcome)) {
+      this.#blind?.note(i, zxid);
+      if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
+    }
+    if (this.#wrongOp === i) this.#diverge(i, zxid);
+  }
+
+  /** The servers have done something else than the reference tree. Answers that follow from what they did are no further anomalies. */
+  #diverge(i: number, zxid: number): void {
+    for (const effect of effectsOf(this.#history.operations, i)) {
+      this.#blamed.add(effect.path);
+      this.#timeline.uncertain.add(effect, zxid);
+      if (effect.kind !== "create" && effect.kind !== "delete") continue;
+      this.#blamed.add(parentOf(effect.path));
+      this.#diverged.add(effect.path);
+    }
   }
 
   #isOfOthers(write: Write, owner: SessionId): boolean {
@@ -147,7 +166,8 @@ class Replay {
 
   #isFirst(i: number): boolean {
     const path = subjectOfWrite(this.#history, i);
-    if (this.#blamed.has(path)) return false;
+    this.#wrongOp = i;
+    if (this.#blamed.has(path) || this.#diverged.has(parentOf(path))) return false;
     this.#blamed.add(path);
     this.#differences++;
     return true;
@@ -466,10 +486,6 @@ function ownerOfOtherKind(owner: bigint): boolean {
 
 function failed({ err, results }: Outcome): boolean {
   return err !== null || (results ?? []).some((result) => result.err !== null);
-}
-
-function isFailedMulti({ body }: Txn): boolean {
-  return body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error);
 }
 
 function describeOutcome(outcome: Outcome = NO_EFFECT): string {

@@ -96,3 +96,7 @@ function createOf(
 export function textOf(data: Buffer | null): string | null {
   return data === null ? null : data.toString("utf8");
 }
+
+export function isFailedMulti({ body }: Txn): boolean {
+  return body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error);
+}

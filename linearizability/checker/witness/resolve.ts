@@ -194,7 +194,7 @@ class Resolver {
     const { body } = this.#log.txn(row);
     if (body.type === OpCode.error) return errorName(body.err);
     const subs = body.type === OpCode.multi ? body.txns : [];
-    for (const sub of subs) if (sub.type === OpCode.error && sub.err !== ErrorCode.OK) return errorName(sub.err);
+    for (const sub of subs) if (sub.type === OpCode.error && sub.err < ErrorCode.OK) return errorName(sub.err);
     return null;
   }
 

@@ -1,11 +1,12 @@
 /** A testbed made of an ensemble that runs already. Clients stay below one new znode, which is removed at the end. */
 import { randomUUID } from "node:crypto";
-import { copyFileSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { UsageError } from "../../../src/cli/command-line.ts";
 import { askFourLetterWord } from "../../../src/cli/four-letter-query.ts";
 import { systemWorld } from "../../../src/client/system/system-world.ts";
 import { messageOf } from "../../../src/common/errors.ts";
+import { lengthWithoutZeros } from "../../../src/server/persistence/log/log-format.ts";
 import { exchange } from "../../../src/testing/support/tcp-client.ts";
 import { serverPath } from "../../history/run-folder.ts";
 import type { ClusterOptions } from "../cluster.ts";
@@ -206,8 +207,8 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       const folder = serverPath(this.#options.directory, at + 1);
       mkdirSync(folder, { recursive: true });
       for (const file of filesIn(dataDir).filter((it) => statSync(it).mtimeMs !== this.#modifiedBefore.get(it))) {
-        if (basename(file).startsWith("log.")) copyFileSync(file, join(folder, basename(file)));
-        else writeFileSync(join(folder, basename(file)), "");
+        const bytes = basename(file).startsWith("log.") ? readFileSync(file) : Buffer.alloc(0);
+        writeFileSync(join(folder, basename(file)), bytes.subarray(0, lengthWithoutZeros(bytes)));
       }
     }
   }

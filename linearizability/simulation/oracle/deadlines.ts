@@ -40,8 +40,7 @@ export class Deadlines {
     for (const [id, timeoutMs] of tree.sessions) {
       const session = this.#facts.session(id);
       // A server reports its clients every half tick, a deadline is rounded up to a tick, and checked every half tick.
-      const dueMs =
-        1.01 * Math.max(timeoutMs, ...(config.standalone ? session.timeoutsMs : [])) + 2 * config.tickTimeMs;
+      const dueMs = 1.01 * Math.max(timeoutMs, ...session.timeoutsMs) + 2 * config.tickTimeMs;
       verdict.require(
         "ExpiryNotLate",
         isInTime(session.activeMs, dueMs),

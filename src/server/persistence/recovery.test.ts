@@ -414,6 +414,13 @@ describe("epoch files:", () => {
     expect(epochs(server)).toEqual(["2", "2"]);
   });
 
+  test("currentEpoch catches up with the log only, and not with a later promise", () => {
+    expect(between({ currentEpoch: "1", acceptedEpoch: "3" }).last("RECOVERED")).toMatchObject({
+      currentEpoch: 2,
+      acceptedEpoch: 3,
+    });
+  });
+
   test("the same applies to a crash while currentEpoch was renamed", () => {
     const server = between({ currentEpoch: "1", acceptedEpoch: "3", tmp: "3" });
     expect(server.last("RECOVERED")).toMatchObject({ currentEpoch: 3, acceptedEpoch: 3 });

@@ -1,0 +1,118 @@
+/** `npm run faults` and its check, as docs/check-your-ensemble.md and docs/history-format.md describe them. */
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa, execaNode } from "execa";
+import { afterAll, expect, test } from "vitest";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { inSession } from "../../linearizability/cluster/survey.ts";
+import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "zoetrope-own-system-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const OPTIONS = { cwd: folder, all: true, reject: false } as const;
+const FAULTS = inCheckout("build/linearizability/run/main.js");
+const faults = (...args: string[]) => execaNode(FAULTS, ["--load=0.3", ...args], OPTIONS);
+const check = (...args: string[]) => execaNode(inCheckout("build/linearizability/checker/main.js"), args, OPTIONS);
+const childrenOf = (addresses: string, path: string) =>
+  inSession(addresses, (zk) => zk.sync(path).then(() => zk.getChildren(path)));
+
+test("a given ensemble with other data is judged with its logs under a module's faults, and left as it was", async () => {
+  await using ensemble = await startEnsemble({ servers: 3, settings: ["snapCount=20", "preAllocSize=16"] });
+  const { addresses, pids, servers } = ensemble;
+  await inSession(addresses, async (zk) => {
+    await zk.create("/theirs");
+    for (let i = 0; i < 60; i++) await zk.setData("/theirs", String(i));
+  });
+  const signal = (name: string) => `({ id }) => process.kill([${pids}][id - 1], "${name}")`;
+  writeFileSync(
+    join(folder, "adapter.mjs"),
+    `export const isolate = ${signal("SIGSTOP")}, rejoin = ${signal("SIGCONT")};`,
+  );
+  const running = faults(
+    `--connect=${addresses}`,
+    "--adapter=adapter.mjs",
+    "--nemesis=partition-leader",
+    "--seconds=20",
+    `--data-dirs=${servers.map((it) => it.dataDir)}`,
+  );
+  await expect.poll(() => childrenOf(addresses, "/")).toHaveLength(3);
+  await inSession(addresses, (zk) => zk.create("/theirs/e", null, { ephemeral: true }));
+  const { all, exitCode } = await running;
+  expect(exitCode, all).toBe(0);
+  expect((await childrenOf(addresses, "/")).toSorted()).toEqual(["theirs", "zookeeper"]);
+  expect((await check()).all).toMatch(
+    / 1 faults, [1-9] leader changes.*atomic broadcast +[\d,]+ txns +holds.*verdict: valid under/s,
+  );
+
+  // As in a tier, an earlier run of the same command counts too.
+  const [run] = newestRuns(join(folder, "runs"));
+  cpSync(run!, `${run}-2`, { recursive: true });
+  writeFileSync(join(run!, "summary.json"), '{"findings": ["server 1 ended by itself"]}');
+  expect(await check()).toMatchObject({ exitCode: 1, all: expect.stringContaining("1 of 2 histories are valid.") });
+}, 240_000);
+
+test("without --nemesis no command runs, and Ctrl-C removes the run's znode below a chroot", async () => {
+  await using ensemble = await startEnsemble({ servers: 1 });
+  const { addresses } = ensemble;
+  await inSession(addresses, (zk) => zk.create("/mine"));
+  const running = faults(`--connect=${addresses}/mine`, "--stop=false", "--start=false");
+  await expect.poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine"))).toBeGreaterThan(20);
+  running.kill("SIGINT");
+  expect(await running).toMatchObject({ exitCode: 130, all: expect.stringContaining("--nemesis none") });
+  expect(await childrenOf(addresses, "/mine")).toEqual([]);
+});
+
+test.skipIf(referenceClassPath === null)(
+  `a command's servers are killed with their shell${unless(referenceClassPath !== null, "Apache ZooKeeper 3.9")}`,
+  async () => {
+    const command = `java -Xmx128m -XX:TieredStopAtLevel=1 -cp '${referenceClassPath}' org.apache.zookeeper.server.quorum.QuorumPeerMain {config}; true`;
+    const { all, exitCode } = await faults(
+      `--command=${command}`,
+      "--nemesis=kill-leader",
+      "--seconds=20",
+      "--workload=set",
+      "--out=command",
+    );
+    expect(exitCode, all).toBe(0);
+    // Apache's answers may be wrong on a busy machine, so the verdict is not required.
+    expect((await check("--under=command")).all).toMatch(/atomic broadcast +[\d,]+ txns +(holds|nothing found)/);
+    const repeat = openRun(newestRuns(join(folder, "command"))[0]!).manifest.command.replace(
+      "npm run faults --",
+      `node ${FAULTS} --list`,
+    );
+    expect(await execa("sh", ["-c", repeat], OPTIONS)).toMatchObject({ exitCode: 0 });
+  },
+  240_000,
+);
+
+test.each([
+  ["--connect=a:1 --nemesis=pause-one", "it needs --pause and --resume"],
+  ["--connect=a:1 --stop=x", '"stop" and "start" are needed together'],
+  ["--containers=a", "--containers needs --connect"],
+  ["--peer=etcd", "--peer takes"],
+])("%s is refused with a sentence", async (args, sentence) => {
+  expect(await faults(...args.split(" "))).toMatchObject({ exitCode: 2, all: expect.stringContaining(sentence) });
+});
+
+const EXAMPLE = /```jsonl\n(.*?)```/s.exec(readFileSync(inCheckout("docs/history-format.md"), "utf8"))![1]!;
+
+test.each([
+  ["the documented example", EXAMPLE, 1, "verdict: violation of read after sync"],
+  [
+    "the example without its sync",
+    EXAMPLE.replace('"sync","args":{"path":"/a"}', '"exists","args":{"path":"/"}'),
+    0,
+    "verdict: valid",
+  ],
+  ["an unknown error", EXAMPLE.replace("NONODE", "NoNode"), 2, ":7: field err: expected the name of an error"],
+  ["a clock that goes back", EXAMPLE.replace('"t":40', '"t":25'), 2, ":5: field t: expected 30 or later"],
+  ["a history of Jepsen", "0 :invoke :read nil\n", 2, "add --model register"],
+  ["an empty file", "", 2, "expected a history"],
+])("the verdict on %s", async (_, text, exitCode, sentence) => {
+  writeFileSync(join(folder, "history"), text);
+  expect(await check("history")).toMatchObject({ exitCode, all: expect.stringContaining(sentence) });
+});
