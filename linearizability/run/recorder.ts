@@ -92,8 +92,8 @@ export class Recorder {
   }
 
   /** Writes the last line; nothing may follow. */
-  end(): void {
-    this.write({ kind: "end", t: this.now(), lines: this.#lines + 1 });
+  end(t = this.now()): void {
+    this.write({ kind: "end", t, lines: this.#lines + 1 });
   }
 
   /** Removes and returns the lines before the first position that is still reserved. */

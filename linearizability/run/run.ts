@@ -75,12 +75,17 @@ export async function run(options: RunOptions): Promise<RunResult> {
     const lines = recorder.take().map((line) => `${JSON.stringify(line)}\n`);
     appendFileSync(join(directory, HISTORY_FILE), lines.join(""));
   };
+  // A run that fails to start is the newest too, so that no older one is judged in its place.
+  mkdirSync(directory, { recursive: true });
+  flush();
   const random = Random.of(plan.seed, "nemesis");
   const cluster = await open(options, { recorder, random, nemeses }, settings);
   const given = cluster instanceof GivenEnsemble ? cluster : null;
   let findings: string[];
   let interrupted = true;
-  let flushing: NodeJS.Timeout | undefined;
+  /** The copies of its logs show nothing of what a given ensemble does after this time. */
+  let copiedUs: number | undefined;
+  const flushing = setInterval(flush, FLUSH_MS);
   try {
     options.started(recorder, cluster);
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
@@ -95,9 +100,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
     );
     if (workloads.length === 0) throw new UsageError("None of these workloads can run on these servers.");
-    mkdirSync(directory, { recursive: true });
     writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, given, settings, workloads));
-    flushing = setInterval(flush, FLUSH_MS);
     findings = await runPhases({
       ...plan,
       ...{ cluster, recorder, workloads, missingRequests, signal, say },
@@ -106,6 +109,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       sessionMs: SESSION_MS,
       faults: (context) => faults(options, { cluster, recorder, random, nemeses }, context),
     });
+    if (given) copiedUs = recorder.now();
     if (!signal.aborted) await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
     interrupted = signal.aborted;
   } finally {
@@ -114,9 +118,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
     // Without its last line, a history counts as truncated.
     if (!interrupted) {
       recordLeftFiles(directory, cluster.ids);
-      recorder.end();
+      recorder.end(copiedUs);
     }
-    if (flushing !== undefined) flush();
+    flush();
   }
   if (cluster instanceof Cluster) findings.push(...cluster.crashes);
   return { findings, mishaps: given?.mishaps ?? [], skipped, interrupted };
