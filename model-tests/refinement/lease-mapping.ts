@@ -25,6 +25,8 @@ export class Sessions {
   readonly numbers = new Map<SessionId, number>();
   /** Until its upgrade is committed, a local session needs no lease. */
   readonly everGlobal = new Set<SessionId>();
+  /** A deposed leader may still propose the upgrade of such a session. */
+  readonly closed = new Set<SessionId>();
   isStopped = false;
 
   /** An assumption of the proof no longer holds. */
@@ -100,14 +102,17 @@ export class LeaseMapping {
 
   /** To be called before the action `propose`. */
   proposes(history: number, { sessionId, cxid, body }: Txn): void {
-    const { numbers, timeoutsMs, expiries, isStopped } = this.#options.sessions;
-    if (body.type === OpCode.createSession && !isStopped) {
+    const { numbers, timeoutsMs, expiries, closed, isStopped } = this.#options.sessions;
+    if (body.type === OpCode.createSession && !isStopped && !closed.has(sessionId)) {
       if (!numbers.has(sessionId)) numbers.set(sessionId, timeoutsMs.push(body.timeOut) - 1);
       this.#asLeader("track", numbers.get(sessionId));
     }
     if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
     if (cxid === 0) expiries.set(history, numbers.get(sessionId)!);
-    else numbers.delete(sessionId);
+    else {
+      numbers.delete(sessionId);
+      closed.add(sessionId);
+    }
   }
 
   follows(e: number): void {

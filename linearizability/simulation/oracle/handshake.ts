@@ -102,10 +102,7 @@ export class Handshake {
       (this.#found.hasEnded && !readOnly ? "the session has ended" : null) ??
       // A frozen server finds its sockets in any order.
       (isOneTooMany && facts.quietSinceMs < this.arrivedMs ? "the server has maxClientCnxns connections" : null) ??
-      (!config.standalone &&
-      !config.localSessionsEnabled &&
-      timeOut > (openedWithMs ?? timeOut) &&
-      request.lastZxidSeen > 0
+      (!config.standalone && timeOut > (openedWithMs ?? timeOut) && !readOnly
         ? "it was opened with a shorter timeout"
         : null) ??
       difference(response, {

@@ -188,6 +188,8 @@ export class SessionOpening {
 
   /** The ensemble has confirmed the session, so its client gets an answer. */
   confirm(connection: ClientConnection): void {
+    // This server may have learned of the session only since the request.
+    this.#limitTimeout(connection);
     const { sessionId, timeoutMs } = connection;
     this.#options.charts.timers.clear(slowMoveTimer(connection));
     const password = this.#passwords.of(sessionId);
@@ -238,9 +240,7 @@ export class SessionOpening {
   }
 
   #reattach(connection: ClientConnection, upstream: Upstream, sessionId: SessionId, lastZxidSeen: number): void {
-    // The next leader will know only the timeout with which the session was created.
-    const createdWithMs = upstream.mode === "standalone" ? undefined : this.#options.database.sessions.get(sessionId);
-    connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
+    this.#limitTimeout(connection);
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
       return this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
@@ -256,6 +256,13 @@ export class SessionOpening {
     if (!awaitsSession[connection.state]) return;
     const check = () => this.#checkSession(connection);
     this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
+  }
+
+  /** The next leader will know only the timeout with which the session was created. */
+  #limitTimeout(connection: ClientConnection): void {
+    const createdWithMs =
+      this.#upstream?.mode === "standalone" ? undefined : this.#options.database.sessions.get(connection.sessionId);
+    connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
   }
 
   /** Returns the session's newest socket. */
