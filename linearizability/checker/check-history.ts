@@ -4,9 +4,15 @@
  */
 import type { History } from "../history/history.ts";
 import { Op, Outcome } from "../history/operations.ts";
+import { isDocumented } from "./promises.ts";
+import { undivided } from "./search/partitions.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
 import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
+import { STALE } from "./witness/real-time.ts";
 import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
+
+/** So many operations are searched all together even if they have zxids. */
+const SMALL = 200;
 
 export type Result = "valid" | "violation" | "unknown";
 
@@ -44,14 +50,24 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   if (witness !== null) progress(`the witness is done after ${((witnessed - started) / 1000).toFixed(1)} s`);
   // A violation is certain already, so the search gets no time for difficult partitions.
   const rounds = (witness?.violations.length ?? 0) > 0 ? budgets.slice(0, 1) : budgets;
-  const search = only === "witness" ? null : checkBySearch(history, rounds, progress);
+  let search = only === "witness" ? null : checkBySearch(history, rounds, progress);
+  // Zxids tie the orders of the znodes together, but without logs not those that a lost answer or an expiry has touched.
+  const isSmall = logs === null && history.operations.count <= SMALL && witness?.violations.length === 0;
+  if (search?.result === "valid" && (witness === null || isSmall)) {
+    const whole = checkBySearch(history, rounds.slice(0, isSmall ? 1 : 2), progress, [undivided(history)]);
+    const summary =
+      "Each znode alone has a legal order. Without zxids, none was found for all together: try a shorter history.";
+    if (whole.result === "invalid") search = whole;
+    else if (witness === null)
+      search = { ...search, skipped: whole.skipped, doubts: whole.doubts.map((it) => ({ ...it, summary })) };
+  }
   const searched = performance.now();
   // Only the witness can tell whether the leader of a stale sync had been replaced.
-  const knowsSync = witness?.violations.some(({ rule }) => rule === "7 sync");
+  const knowsSync = witness?.violations.some(({ anomaly }) => anomaly.startsWith(STALE));
   const ofSearch = (search?.violations ?? []).filter(
     ({ property, ops }) =>
       !(knowsSync && property === "C8 sync") &&
-      !witness?.violations.some((it) => it.property === property && it.ops[0] === ops[0]),
+      !witness?.violations.some((it) => isDocumented(it) && it.ops[0] === ops[0]),
   );
   const violations = [...(witness?.violations ?? []), ...ofSearch];
   const doubts = [...(witness?.doubts ?? []), ...(search?.doubts ?? [])];

@@ -45,9 +45,15 @@ export function checkRun({ folder, historyFile, manifest }: RunFolder, options: 
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
   const started = performance.now();
   const history = readHistoryFile(historyFile);
-  const broken = brokenRecord(history, box === "white" ? folder : null, manifest);
+  let broken = brokenRecord(history, box === "white" ? folder : null, manifest);
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing part could not refute.
-  const logs = box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
+  let logs = box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
+  // The first operation has created the run's znode.
+  if (manifest.root !== undefined && logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))) {
+    const summary =
+      "No log from --data-dirs has the beginning of this run. Name the folders with dataLogDir, or judge with --black-box.";
+    [broken, logs] = [{ reason: "files missing", summary }, null];
+  }
   const read = performance.now() - started;
   progress(
     `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ${Math.round(read)} ms`,

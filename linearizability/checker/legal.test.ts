@@ -5,6 +5,7 @@ import { historyOf } from "../history/read-history.ts";
 import { checkHistory, type Verdict } from "./check-history.ts";
 import { LegalWorld, type WorldOptions } from "./self-test/legal-world.ts";
 import { everything } from "./self-test/mixes.ts";
+import { play, type Twin } from "./self-test/script.ts";
 import { logOf } from "./self-test/txns.ts";
 import { serverLogOf } from "./witness/server-log.ts";
 import { checkByWitness } from "./witness/witness.ts";
@@ -47,4 +48,11 @@ test("two hundred valid histories without logs cause no false alarm", () => {
     const verdict = checkByWitness(history, { logs: null, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
   }
+});
+
+test("without zxids, a session that sees one write must see the earlier write to another znode", () => {
+  const script = "1 create /a 0\n1 create /ready 0\n1 set /a x as w\n1 set /ready x\n2 get /ready\n2 get /a ! @w-1";
+  const verdictOf = (twin: Twin) =>
+    checkHistory(historyOf(play(script, twin).lines), { logs: null, tickTimeMs: TICK_MS, only: "search" }).verdict;
+  expect([verdictOf("legal"), verdictOf("bad")]).toEqual(["valid", "violation"]);
 });

@@ -1,6 +1,7 @@
 /** `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems. */
 
 import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
@@ -8,7 +9,7 @@ import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/
 import { FileFormatError, OperatingError } from "../../src/common/errors.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
-import { writeReport } from "../report/index.ts";
+import { STORY_FILE, writeReport } from "../report/index.ts";
 import type { Result } from "./check-history.ts";
 import { checkRun, EXIT_CODES, type Judgement } from "./check-run.ts";
 import { checkForeign } from "./foreign/check-foreign.ts";
@@ -102,7 +103,9 @@ function progressOf(): (text: string) => void {
 /** If the page cannot be written, the verdict is still reported. */
 async function report(judgement: Judgement, folder: string): Promise<string> {
   try {
-    return await writeReport(judgement, folder);
+    const page = await writeReport(judgement, folder);
+    if (judgement.violations.length > 0) print(`\n${readFileSync(join(folder, STORY_FILE), "utf8")}`);
+    return page;
   } catch (error) {
     return `none, ${(error as Error).message}`;
   }

@@ -7,11 +7,11 @@ import { formatRow } from "../../src/cli/table.ts";
 import type { Judgement } from "./check-run.ts";
 import { describeOp } from "./describe.ts";
 import { describeFigures } from "./figures.ts";
-import { guaranteesOf, isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
+import { isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
+import { guaranteesOf } from "./results.ts";
 import { isRecordBroken, type Violation } from "./violation.ts";
 
 const SHOWN = 10;
-const SHOWN_OPS = 6;
 
 export function linesOf(judgement: Judgement): string[] {
   const { violations, doubts, remarks } = judgement;
@@ -89,6 +89,6 @@ function describe({ history, manifest }: Judgement, violation: Violation): strin
     `  ${summary}`,
     ...(expected === undefined ? [] : [`  expected ${expected}`]),
     ...(actual === undefined ? [] : [`  found    ${actual}`]),
-    ...ops.slice(0, SHOWN_OPS).map((i) => `  history lines ${at(i)}: ${describeOp(operations, i)}`),
+    ...ops.slice(0, 1).map((i) => `  history lines ${at(i)}: ${describeOp(operations, i)}`),
   ];
 }

@@ -1,6 +1,3 @@
-/** What the checker holds a system to, in the words of reports: what ZooKeeper documents, and what only Zoetrope promises. */
-import { isRead, isWrite, Op, Outcome } from "../history/operations.ts";
-import type { Judgement } from "./check-run.ts";
 import type { Property, Violation } from "./violation.ts";
 
 /** Lev-Ari, Bortnikov, Keidar and Shraer, "Composing ordered sequential consistency", 2017. */
@@ -8,7 +5,7 @@ export const MODEL = "ordered sequential consistency";
 export const MODEL_IN_WORDS =
   "writes are linearizable, each session's requests keep their order, and reads may be stale unless they follow a sync";
 
-type Unit =
+export type Unit =
   | "operations"
   | "writes"
   | "reads"
@@ -20,7 +17,7 @@ type Unit =
   | "digests"
   | "servers";
 
-interface Guarantee {
+export interface Guarantee {
   readonly name: string;
   readonly statement: string;
   readonly unit: Unit;
@@ -32,11 +29,11 @@ interface Guarantee {
 
 /** From the Programmer's Guide (consistency guarantees, sessions, watches) and ZooKeeper Internals. */
 // biome-ignore format: one line each
-const DOCUMENTED: readonly Guarantee[] = [
+export const DOCUMENTED: readonly Guarantee[] = [
   { ids: "C1 C10 linearizability", name: "linearizable writes", unit: "writes", statement: "Writes take effect in one order that respects real time, with the results, versions and sequence numbers of that order." },
   { ids: "C2", name: "FIFO client order", unit: "operations", statement: "A session's requests take effect and are answered in the order in which they were sent." },
   { ids: "C3", name: "atomic multi", unit: "multis", statement: "All parts of a multi take effect, or none." },
-  { ids: "C4", name: "monotonic reads", unit: "operations", needs: "zxids", statement: "A session never sees an older state than before, on whichever server (single system image)." },
+  { ids: "C4", name: "consistent reads", unit: "reads", statement: "A session sees states of that one order, and never an older one than before, on whichever server (single system image)." },
   { ids: "C5", name: "durability", unit: "writes", statement: "An acknowledged write is never lost." },
   { ids: "C6", name: "read committed", unit: "reads", statement: "A read returns only what a committed write has written." },
   { ids: "C8", name: "read after sync", unit: "syncs", statement: "After a sync, a session sees every write that was acknowledged before it, unless its leader has been replaced." },
@@ -49,78 +46,17 @@ const DOCUMENTED: readonly Guarantee[] = [
 ];
 
 // biome-ignore format: one line each
-const STRONGER: readonly Guarantee[] = [
-  { ids: "C9", name: "linearizable sync", unit: "syncs", needs: "zxids", statement: "A sync is not stale even at a leader that has been replaced and does not know it yet." },
+export const STRONGER: readonly Guarantee[] = [
+  { ids: "C9", name: "linearizable sync", unit: "syncs", needs: "zxids", statement: "A server has caught up when it answers a sync, even if its leader has been replaced and does not know it yet." },
   { ids: "P4", name: "fenced connections", unit: "writes", needs: "logs", statement: "After an answer on a new connection, no write from an older one takes effect." },
   { ids: "P5 S9", name: "session leases", unit: "sessions", needs: "logs", statement: "No answer lets a client believe in a session that has expired, or in an expiry that is not committed." },
   { ids: "T1", name: "trace conformance", unit: "servers", needs: "traces", statement: "Every step of a server is one that its statecharts allow." },
 ];
 
-const guaranteeOf = (property: Property): Guarantee =>
+export const guaranteeOf = (property: Property): Guarantee =>
   [...DOCUMENTED, ...STRONGER].find(({ ids }) => ids.split(" ").includes(property.split(" ")[0]!))!;
 
 export const isDocumented = ({ property }: Violation): boolean => DOCUMENTED.includes(guaranteeOf(property));
 
 /** "read after sync: stale read after sync". */
 export const titleOf = ({ property, anomaly }: Violation): string => `${guaranteeOf(property).name}: ${anomaly}`;
-
-export interface Checked extends Pick<Guarantee, "name" | "statement"> {
-  /** "1,234 writes". */
-  readonly evidence: string;
-  readonly result: string;
-  readonly isBroken: boolean;
-}
-
-/** The result for each guarantee, under two headings. */
-export function guaranteesOf(judgement: Judgement): { readonly heading: string; readonly checked: Checked[] }[] {
-  const { violations, witness, logs, traces, verdict, manifest } = judgement;
-  const counts = countsOf(judgement);
-  const has = {
-    zxids: witness !== null,
-    logs: witness !== null && logs !== null,
-    traces: traces !== null && traces.result !== "not judged",
-  };
-  const checked = (guarantee: Guarantee): Checked => {
-    const { name, statement, unit, needs } = guarantee;
-    const anomalies = new Set(
-      violations.filter(({ property }) => guaranteeOf(property) === guarantee).map(({ anomaly }) => anomaly),
-    );
-    const found = [...anomalies].map(
-      (it) => `${witness?.counts.get(it) ?? violations.filter(({ anomaly }) => anomaly === it).length} × ${it}`,
-    );
-    const row = {
-      name,
-      statement,
-      evidence: `${counts[unit].toLocaleString("en")} ${unit}`,
-      isBroken: found.length > 0,
-    };
-    if (row.isBroken) return { ...row, result: `BROKEN: ${found.join(", ")}` };
-    if (needs !== undefined && !has[needs]) return { ...row, evidence: "", result: `not checked: no ${needs}` };
-    return { ...row, result: counts[unit] === 0 ? "not exercised" : verdict === "valid" ? "holds" : "nothing found" };
-  };
-  const aside = manifest.promises === "zookeeper" ? " (not part of this verdict)" : "";
-  return [
-    { heading: "What ZooKeeper documents", checked: DOCUMENTED.map(checked) },
-    { heading: `What only Zoetrope promises${aside}`, checked: STRONGER.map(checked) },
-  ];
-}
-
-function countsOf({ history, witness, manifest }: Judgement): Record<Unit, number> {
-  const { operations, events, digests } = history;
-  const answered = operations.op.subarray(0, operations.count).filter((_, i) => operations.isAnswered(i));
-  const sessions = operations.session
-    .subarray(0, operations.count)
-    .filter((_, i) => operations.outcome[i] === Outcome.ok);
-  return {
-    operations: answered.length,
-    writes: answered.filter(isWrite).length,
-    reads: answered.filter(isRead).length,
-    multis: answered.filter((op) => op === Op.multi).length,
-    syncs: answered.filter((op) => op === Op.sync).length,
-    "watch events": events.length,
-    sessions: new Set(sessions).size,
-    txns: witness?.log?.count ?? 0,
-    digests: digests.length,
-    servers: manifest.servers.length,
-  };
-}

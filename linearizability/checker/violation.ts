@@ -13,7 +13,7 @@ export type Property =
   | "C6 reads return only written values"
   | "C7 servers catch up"
   | "C8 sync"
-  | "C9 sync at a deposed leader"
+  | "C9 linearizable sync"
   | "C10 versions and sequence numbers"
   | "S1 sessions are transactions"
   | "S2 no early expiry"

@@ -26,7 +26,7 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
       ).run(80);
       expect(violationsOf(lines), "the whole history").toEqual([]);
       const history = historyOf(lines);
-      const excerpts = new Excerpts(history);
+      const excerpts = new Excerpts(history, random.chance(0.7));
       for (let left = 15; left > 0; left--) {
         const ops = Array.from({ length: random.pick([1, 2, 4, 10]) }, () => random.below(history.operations.count));
         const watcher = history.events.length > 0 && random.chance(0.3) ? random.pick(history.events) : undefined;

@@ -41,7 +41,11 @@ export class Excerpts {
   /** The writes that have, or may have, taken effect. */
   readonly #writers = new Map<Aspect, number[]>();
 
-  constructor(history: History) {
+  readonly #usesZxids: boolean;
+
+  /** Without `usesZxids`, those of the answers are neither believed nor kept. */
+  constructor(history: History, usesZxids = true) {
+    this.#usesZxids = usesZxids;
     const { operations } = history;
     this.#history = history;
     const add = (aspect: Aspect, i: number) => this.#writers.get(aspect)?.push(i) ?? this.#writers.set(aspect, [i]);
@@ -93,7 +97,7 @@ export class Excerpts {
     ].sort((a, b) => a.line - b.line);
     const lines = [
       { kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt },
-      ...placed.map(({ line: _, ...rest }) => rest),
+      ...placed.map(({ line: _, ...rest }) => ("zxid" in rest && !this.#usesZxids ? { ...rest, zxid: -1 } : rest)),
       { kind: "end", t: endedAt, lines: placed.length + 2 },
     ] as Line[];
     return { lines, ops, events: watches.events };
@@ -103,7 +107,7 @@ export class Excerpts {
   #canPrecede(chosen: readonly number[]): (i: number) => boolean {
     const { operations } = this.#history;
     const { zxid, invoked, completed, outcome, op } = operations;
-    if (chosen.some((i) => zxid[i]! <= 0)) return () => true;
+    if (!this.#usesZxids || chosen.some((i) => zxid[i]! <= 0)) return () => true;
     const lastZxid = Math.max(...chosen.map((i) => Math.max(zxid[i]!, operations.statOf(i)?.mzxid ?? 0)));
     const lastUs = Math.max(...chosen.map((i) => completed[i]!));
     // A later close proves that the session had not expired.

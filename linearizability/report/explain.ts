@@ -123,7 +123,10 @@ function storyOf(judgement: Judgement, { violation, minimal, events }: Omit<Expl
   const { operations } = history;
   const happened: { readonly t: number; readonly text: string }[] = [];
   for (const i of minimal.ops) {
-    const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}, server ${operations.server[i]})` : "";
+    const place =
+      operations.zxid[i]! > 0
+        ? ` (zxid ${hex(operations.zxid[i]!)}${operations.server[i] ? `, server ${operations.server[i]}` : ""})`
+        : "";
     const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
     const end = took === Number.POSITIVE_INFINITY ? "never answered" : `answered ${(took / 1000).toFixed(1)} ms later`;

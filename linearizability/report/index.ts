@@ -4,7 +4,8 @@ import { join, relative } from "node:path";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeOp } from "../checker/describe.ts";
 import { describeFigures } from "../checker/figures.ts";
-import { guaranteesOf, MODEL } from "../checker/promises.ts";
+import { MODEL } from "../checker/promises.ts";
+import { guaranteesOf } from "../checker/results.ts";
 import { isRecordBroken } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
 

@@ -1,9 +1,10 @@
 /** Finds a small excerpt of a history (excerpt.ts) in which the same operation is impossible. */
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
+import { createsEphemeral } from "../checker/search/entries.ts";
 import type { Violation } from "../checker/violation.ts";
 import type { History } from "../history/history.ts";
-import { isWrite, Op, type Operations } from "../history/operations.ts";
+import { isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Excerpt, Excerpts, pathsOf, type Selection } from "./excerpt.ts";
 import { shrink } from "./shrink.ts";
@@ -26,7 +27,7 @@ export function minimise(history: History, target: Violation, options: Omit<Chec
   const named = target.ops.filter((i) => i >= 0);
   const [culprit] = named;
   if (culprit === undefined) return { proof: null, ops: nearby(history, target) };
-  const excerpts = new Excerpts(history);
+  const excerpts = new Excerpts(history, options.only !== "search");
   const untilMs = performance.now() + MAX_MS;
   const isSpent = () => performance.now() > untilMs;
   const proc = history.events.find(({ line }) => line === target.line)?.proc ?? operations.proc[culprit]!;
@@ -54,8 +55,13 @@ export function minimise(history: History, target: Violation, options: Omit<Chec
   });
   const proof = excerpts.of({ ...first, ops: core });
   const earlier = proof.ops.filter((i) => i < culprit).reverse();
+  // No request names the znodes that a close deletes, so a reader would overlook these first.
+  const ofSessions = earlier.filter((i) => operations.op[i] === Op.closeSession || createsEphemeral(operations, i));
+  const ofZnode = earlier.filter((i) => operations.path[i] === operations.path[culprit]).slice(0, 3);
   const drawn =
-    proof.ops.length <= MOST_DRAWN ? proof.ops : [...new Set([...spokenOf, ...core, ...earlier])].slice(0, MOST_DRAWN);
+    proof.ops.length <= MOST_DRAWN
+      ? proof.ops
+      : [...new Set([...spokenOf, ...core, ...ofZnode, ...ofSessions, ...earlier])].slice(0, MOST_DRAWN);
   return { proof, ops: ascending(drawn) };
 }
 
@@ -80,7 +86,14 @@ function coneOf(operations: Operations, { ops, path }: Violation): number[] {
   const cone: number[] = [];
   for (let i = 0; i < operations.count && operations.invoked[i]! <= operations.completed[ops[0]!]!; i++) {
     const isSync = clients.has(operations.proc[i]!) && operations.op[i] === Op.sync;
-    if (isSync || pathsOf(operations, i).some((one) => paths.has(one) || paths.has(parentOf(one)))) cone.push(i);
+    if (isSync || path === "/" || pathsOf(operations, i).some((one) => paths.has(one) || paths.has(parentOf(one))))
+      cone.push(i);
+  }
+  // A later write proves that the owner of an ephemeral node had not expired.
+  const owners = new Set(cone.filter((i) => createsEphemeral(operations, i)).map((i) => operations.session[i]));
+  for (let i = ops[0]!; i < operations.count; i++) {
+    const isLater = operations.outcome[i] === Outcome.ok && operations.invoked[i]! > operations.completed[ops[0]!]!;
+    if (isLater && isWrite(operations.op[i]!) && owners.delete(operations.session[i])) cone.push(i);
   }
   return ascending([...ops, ...cone.slice(-MAX_CONE)]);
 }

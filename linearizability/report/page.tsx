@@ -4,7 +4,8 @@ import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
-import { guaranteesOf, MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
+import { MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
+import { guaranteesOf } from "../checker/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
@@ -159,7 +160,7 @@ function recoveries({ history, figures }: Judgement) {
   if (rows.length === 0) return <p>There was no fault.</p>;
   return (
     <Table
-      head={["fault", "at", "lasted", "longest time without a write", "80 % of the throughput, after its end"]}
+      head={["fault", "at", "lasted", "longest time without a write", "time from its end to 80 % throughput"]}
       rows={rows}
       numbersFrom={3}
     />

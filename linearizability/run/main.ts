@@ -33,6 +33,9 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
   }
   const plans = await plansOf(options);
   const interruption = new AbortController();
+  // Faults must be healed even if the terminal or the reader of a pipe has gone.
+  for (const stream of [process.stdout, process.stderr])
+    stream.removeAllListeners("error").on("error", () => interruption.abort());
   for (const name of SIGNALS) {
     process.on(name, () => {
       if (!interruption.signal.aborted)

@@ -157,15 +157,21 @@ interface Scene {
 async function faults({ plan, say }: RunOptions, scene: Scene, workloadContext: WorkloadContext): Promise<void> {
   const { cluster, recorder, random, nemeses } = scene;
   const untilMs = performance.now() + plan.seconds * 1000;
+  const given = cluster instanceof GivenEnsemble ? cluster : null;
+  const signal = given ? AbortSignal.any([workloadContext.signal, given.halted]) : workloadContext.signal;
   const strike: Strike = {
     random,
     get over() {
-      // After a failed action, another fault could take the quorum from somebody's ensemble.
-      return !workloadContext.running || (cluster instanceof GivenEnsemble && cluster.mishaps.length > 0);
+      return signal.aborted;
     },
-    context: (nemesis) =>
-      new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal: workloadContext.signal, say }),
-    rest: (ms) => workloadContext.sleep(ms),
+    context: (nemesis) => new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal, say }),
+    rest: async (ms) => {
+      await cluster.time.sleep(ms, signal);
+      if (!signal.aborted)
+        await given
+          ?.serves(SERVING_WITHIN_MS)
+          .catch(() => say("a server has not come back, so no further fault begins"));
+    },
     say,
   };
   await strike.rest(QUIET_MS);

@@ -55,16 +55,36 @@ test("a given ensemble with other data is judged with its logs under a module's 
   expect(await check()).toMatchObject({ exitCode: 1, all: expect.stringContaining("1 of 2 histories are valid.") });
 }, 240_000);
 
-test("without --nemesis no command runs, and Ctrl-C removes the run's znode below a chroot", async () => {
-  await using ensemble = await startEnsemble({ servers: 1 });
-  const { addresses } = ensemble;
-  await inSession(addresses, (zk) => zk.create("/mine"));
-  const running = faults(`--connect=${addresses}/mine`, "--stop=false", "--start=false");
-  await expect.poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine"))).toBeGreaterThan(20);
-  running.kill("SIGINT");
-  expect(await running).toMatchObject({ exitCode: 130, all: expect.stringContaining("--nemesis none") });
-  expect(await childrenOf(addresses, "/mine")).toEqual([]);
-});
+test("after a start has failed, no other server is stopped", async () => {
+  await using ensemble = await startEnsemble({ servers: 3 });
+  const stop = `--stop=set -- ${ensemble.pids.join(" ")}; kill -9 \${id}`;
+  const running = faults(
+    `--connect=${ensemble.addresses}`,
+    "--nemesis=rolling-restart",
+    "--seconds=20",
+    stop,
+    "--start=echo no such unit >&2; false",
+    "--out=failed",
+  );
+  for await (const line of running) if (line.includes("heal: no more faults")) running.kill("SIGINT");
+  expect((await running).all).toMatch(/"start" of server .* has failed: .*: no such unit/);
+  expect(ensemble.running).toHaveLength(2);
+}, 120_000);
+
+test.each(["Ctrl-C", "a closed output"])(
+  "without --nemesis there is no fault, and after %s the run's znode below a chroot is removed",
+  async (how) => {
+    await using ensemble = await startEnsemble({ servers: 1 });
+    const { addresses } = ensemble;
+    await inSession(addresses, (zk) => zk.create("/mine"));
+    const running = faults(`--connect=${addresses}/mine`, "--stop=false", "--start=false");
+    await expect.poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine"))).toBeGreaterThan(20);
+    if (how === "Ctrl-C") running.kill("SIGINT");
+    else running.stdout.destroy();
+    expect(await running).toMatchObject({ exitCode: 130, all: expect.stringContaining("--nemesis none") });
+    expect(await childrenOf(addresses, "/mine")).toEqual([]);
+  },
+);
 
 test.skipIf(referenceClassPath === null)(
   `a command's servers are killed with their shell${unless(referenceClassPath !== null, "Apache ZooKeeper 3.9")}`,

@@ -11,6 +11,8 @@ class ExactParser extends EDNListParser {
 
   override match(): void {
     const token = this.state;
+    // The library would take ##NaN and ##Inf for tags.
+    if (token.startsWith("##")) this.state = "NaN";
     super.match();
     const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
     if (digits !== undefined) this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);

@@ -34,7 +34,7 @@ export function readEvents(text: string, model: ModelName, format: Format): Fore
       unknown.line,
       `the model ${model} knows :${[...shapes.keys()].join(", :")}, and not :${unknown.f}.`,
     );
-  const [first] = parsed;
+  const first = parsed[0];
   const hasTuples = first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
   const events = hasTuples ? parsed.map(withKey) : parsed;
   for (const { f, type, key, value, line } of events) {

@@ -99,7 +99,7 @@ function says(operations: Operations, i: number): boolean {
   return outcome === Outcome.ok || isWrite(operations.op[i]!);
 }
 
-function createsEphemeral(operations: Operations, i: number): boolean {
+export function createsEphemeral(operations: Operations, i: number): boolean {
   if (operations.outcome[i] === Outcome.fail) return false;
   if (operations.op[i] === Op.create) return isEphemeral(MODES[operations.mode[i]!]!);
   const subs = operations.op[i] === Op.multi ? (operations.extra[i]!.ops ?? []) : [];

@@ -64,6 +64,13 @@ export function partition(history: History): Partition[] {
   return partsOf(operations, grouping, toldBySplit(operations, grouping.groups, split));
 }
 
+/** All operations as one partition. The order of a session's reads is not local: each znode may have an order, and the whole none. */
+export function undivided({ operations }: History): Partition {
+  const ops = Array.from({ length: operations.count }, (_, i) => i).filter((i) => pathsOf(operations, i).length > 0);
+  const paths = ops.flatMap((i) => pathsOf(operations, i)).flatMap((path) => [path, parentOf(path)]);
+  return { name: "/", paths: [...new Set(paths)], ops, told: new Map() };
+}
+
 interface Grouping {
   readonly groups: Groups;
   /** By operation: the group of its first path; -1 if it has none. */
@@ -172,9 +179,9 @@ const OF_THE_PARENT: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHE
 /** Parents that their children's answers depend on. */
 function parentsThatMatter(operations: Operations): Set<string> {
   const parents = new Set<string>();
-  const sub = ({ op, args }: SubOperation): void => {
+  const sub = ({ op, args }: SubOperation, mayLackParent: boolean): void => {
     if (op === "delete") parents.add(args.path);
-    else if (op === "create" && isSequential(args.mode)) parents.add(parentOf(args.path));
+    else if (op === "create" && (mayLackParent || isSequential(args.mode))) parents.add(parentOf(args.path));
   };
   for (let i = 0; i < operations.count; i++) {
     const path = operations.path[i]!;
@@ -188,7 +195,7 @@ function parentsThatMatter(operations: Operations): Set<string> {
           parents.add(parentOf(path));
         break;
       case Op.multi:
-        for (const one of operations.extra[i]!.ops ?? []) sub(one);
+        for (const one of operations.extra[i]!.ops ?? []) sub(one, OF_THE_PARENT.has(operations.err[i]!));
     }
   }
   return parents;

@@ -4,6 +4,7 @@
  * independent second opinion, it uses no zxids and shares no code with the witness.
  */
 import type { History } from "../../history/history.ts";
+import { isRead } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import type { Doubt, Violation } from "../violation.ts";
 import { problemOf, syncsBefore } from "./entries.ts";
@@ -43,10 +44,10 @@ export function checkBySearch(
   history: History,
   budgets: readonly number[] = BUDGETS,
   progress: (text: string) => void = () => {},
+  parts = partition(history),
 ): SearchVerdict {
   const syncs = syncsBefore(history);
   const ends = sessionEnds(history);
-  const parts = partition(history);
   const run = () =>
     new Rotation(
       history,
@@ -60,7 +61,7 @@ export function checkBySearch(
   syncs.fill(-1);
   const unsynced = run();
   if (unsynced.result === "invalid") return unsynced;
-  const ofSync = { property: "C8 sync", anomaly: "no order in which syncs count" } as const;
+  const ofSync = { property: "C8 sync", anomaly: "stale value after sync" } as const;
   return { ...verdict, doubts: unsynced.doubts, violations: verdict.violations.map((it) => ({ ...it, ...ofSync })) };
 }
 
@@ -152,9 +153,9 @@ class Rotation {
     const what = op < 0 ? "a session's end" : describeOp(operations, op);
     const before = order.filter((i) => i >= 0).slice(-2);
     return {
-      property: "C1 linearizable writes",
+      property: op >= 0 && isRead(operations.op[op]!) ? "C4 single system image" : "C1 linearizable writes",
       rule: "search",
-      anomaly: "no order",
+      anomaly: "no legal order",
       summary: `${name}: no order of its operations explains all answers; after ${order.length} of them ${what} cannot be placed.`,
       ops: [...(op < 0 ? [] : [op]), ...before],
       line: op < 0 ? -1 : operations.completeLine[op]!,

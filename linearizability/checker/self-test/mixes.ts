@@ -69,6 +69,16 @@ const KINDS = {
   ownedBelow: ({ random, path, n, data }) => [
     create(`${path}/${n}`, data, random.pick(["ephemeral", "ephemeralSequential"])),
   ],
+  multiBelow: ({ random, path, n, data }) => [
+    {
+      op: "multi",
+      args: {
+        ops: [
+          { op: "create", args: { path: `${path}/${n}${random.pick(["", "/x", "/x/y"])}`, data, mode: "persistent" } },
+        ],
+      },
+    },
+  ],
   deleteBelow: ({ path, n }) => [remove(`${path}/${n}`)],
   multiGuess: ({ random, path, n, data }) => [
     { op: "multi", args: { ops: [{ op: "check", args: { path, version: random.int(-1, 1) } }, set(`/r${n}`, data)] } },
@@ -118,6 +128,7 @@ export function familyMix(keys: number): Mix {
       ...weights,
       belowRegister: 0,
       ownedBelow: 3,
+      multiBelow: 1,
       deleteBelow: 2,
       deleteRegister: 4,
       watchGet: 2,

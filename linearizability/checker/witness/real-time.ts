@@ -1,14 +1,20 @@
+import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
-import type { Findings, Violation } from "../violation.ts";
+import type { Findings } from "../violation.ts";
+import { type Effect, effectsOf } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
-const STALE = "stale read after sync";
-const BEHIND = "sync that is behind";
-const DEPOSED = " at a deposed leader";
+export const STALE = "stale read after sync";
+/** ZooKeeper documents that a sync can be stale while two servers believe that they lead, and says nothing of zxids. */
+const KINDS = {
+  stale: { property: "C8 sync", anomaly: STALE },
+  deposed: { property: "C9 linearizable sync", anomaly: `${STALE} at a deposed leader` },
+  behind: { property: "C9 linearizable sync", anomaly: "sync answered before the server has caught up" },
+} as const;
 
 /** `observers`: all operations except writes that have a zxid, sorted by it. */
 export function checkRealTime(
@@ -137,7 +143,9 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       const floor = floors.size === 0 ? undefined : floors.get(clientOf(operations, i));
       if (floor === undefined || place[i]! >= place[floor.seen]!) continue;
       behind.delete(floor.sync);
-      const kind = staleness(STALE, place[i]!, newestAt(i));
+      const isDeposed = epochOf(place[i] as Zxid) < epochOf(newestAt(i) as Zxid);
+      const kind =
+        KINDS[missesChange(operations, timeline, i, place[floor.seen]!) ? (isDeposed ? "deposed" : "stale") : "behind"];
       const missed = findings.isFull(kind.anomaly) ? floor.seen : missedBy(operations, timeline, i, floor);
       findings.add({
         ...kind,
@@ -150,26 +158,23 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       });
     }
   }
-  for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, newestAt(sync), findings);
+  for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, findings);
 }
 
-/** ZooKeeper documents that a sync can be stale while two servers believe that they lead. */
-function staleness(anomaly: string, zxid: number, newest: number): Pick<Violation, "property" | "anomaly"> {
-  if (epochOf(zxid as Zxid) === epochOf(newest as Zxid)) return { property: "C8 sync", anomaly };
-  return { property: "C9 sync at a deposed leader", anomaly: anomaly + DEPOSED };
+/** Whether a write after a read's zxid and up to this one has changed its znode, or the children of that. */
+function missesChange(operations: Operations, { zxids, op, place }: Timeline, read: number, upTo: number): boolean {
+  const isSeen = ({ path, kind }: Effect) =>
+    operations.path[read] === path ||
+    ((kind === "create" || kind === "delete") && operations.path[read] === parentOf(path));
+  return op
+    .subarray(lowerBound(zxids, place[read]! + 1), lowerBound(zxids, upTo + 1))
+    .some((i) => i >= 0 && operations.outcome[i] !== Outcome.fail && effectsOf(operations, i).some(isSeen));
 }
 
 /** The reads after such a sync are not necessarily stale, because the server may have caught up in between. */
-function addBehind(
-  operations: Operations,
-  timeline: Timeline,
-  i: number,
-  seen: number,
-  newest: number,
-  findings: Findings,
-): void {
+function addBehind(operations: Operations, timeline: Timeline, i: number, seen: number, findings: Findings): void {
   const { place } = timeline;
-  const kind = staleness(BEHIND, place[i]!, newest);
+  const kind = KINDS.behind;
   const missed = findings.isFull(kind.anomaly) ? seen : missedBy(operations, timeline, i, { seen, sync: i });
   findings.add({
     ...kind,

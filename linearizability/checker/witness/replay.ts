@@ -244,7 +244,8 @@ class Replay {
     if (this.#isBeyondModel(i)) return errors || operations.outcome[i] !== Ended.fail;
     const shouldFail = failed(outcome);
     let difference: [expected: string, actual: string] | null = null;
-    if (shouldFail !== errors) difference = [describeOutcome(outcome), errors ? "refused" : "done"];
+    if (shouldFail !== errors)
+      difference = [describeOutcome(outcome), errors ? operations.err[i] || "an error" : "success"];
     else if (!errors) difference = this.#txnDifference(i, txn, outcome);
     else if (txn.body.type === OpCode.error && outcome.err !== null && txn.body.err !== ErrorCode[outcome.err]) {
       difference = [outcome.err, `error ${txn.body.err}`];
@@ -255,7 +256,7 @@ class Replay {
     const isNumber = expected.startsWith("version ") || expected.startsWith("/");
     const own = shouldFail !== errors ? "C1" : isNumber ? "C10" : "Z1";
     const hint = operations.op[i] === Op.multi ? "C3" : own;
-    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, `${actual}, says the log`, hint));
+    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, `${actual} (in the log)`, hint));
     return false;
   }
 

@@ -41,7 +41,7 @@ export function blameWrite(
     property,
     rule: "4 replay",
     anomaly,
-    summary: `${describeOp(operations, i)} at ${hex(zxid)}: the writes before it lead to ${expected}, but the result is: ${actual}.`,
+    summary: `${describeOp(operations, i)} at ${hex(zxid)}: the writes before it lead to ${expected}, but the result is ${actual}.`,
     expected,
     actual,
     ops: [i, ...before.slice(-2).map(({ op }) => op)],

@@ -1,5 +1,7 @@
 /** How faults reach the servers of an ensemble that somebody else has started: a module, shell commands, or containers. */
-import { resolve } from "node:path";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { UsageError } from "../../../src/cli/command-line.ts";
@@ -21,6 +23,8 @@ const PAIRS = [
 ] as const;
 export type Action = (typeof PAIRS)[number][number];
 export const ACTIONS: readonly Action[] = PAIRS.flat();
+/** undefined if the action ends no fault. */
+export const faultEndedBy = (action: Action): Action | undefined => PAIRS.find(([, cure]) => cure === action)?.[0];
 
 /** A function returns, or resolves, when its work is done, and throws if that fails. */
 export type Adapter = Partial<Record<Action, (server: Address) => unknown>>;
@@ -63,9 +67,17 @@ export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
 }
 
 /** A server that the command leaves behind must outlive this process and its Ctrl-C, and must not keep a pipe open. */
-function inShell(line: string, server: Address): Promise<unknown> {
+async function inShell(line: string, server: Address): Promise<void> {
   const filled = line.replaceAll(/\{(id|host|port)\}/g, (_, name: keyof Address) => quoted(String(server[name])));
-  return execa("sh", ["-c", filled], { detached: true, stdio: "ignore" });
+  const file = join(mkdtempSync(join(tmpdir(), "zoetrope-adapter-")), "stderr");
+  const { failed, exitCode } = await execa("sh", ["-c", `exec 2> ${quoted(file)}\n${filled}`], {
+    detached: true,
+    stdio: "ignore",
+    reject: false,
+  });
+  const said = readFileSync(file, "utf8").trim();
+  rmSync(dirname(file), { recursive: true });
+  if (failed) throw new Error(`exit code ${exitCode} of ${filled}${said && `: ${said}`}`);
 }
 
 function ofContainers(names: readonly string[]): Adapter {

@@ -15,9 +15,10 @@ import { type Askable, digestsOf, Roles } from "../roles.ts";
 import { inSession } from "../survey.ts";
 import { type Lift, REAL_TIME, type Role, type Sandbox, type Testbed } from "../testbed.ts";
 import { until, within } from "../until.ts";
-import type { Action, Adapter, Address } from "./adapter.ts";
+import { type Action, type Adapter, type Address, faultEndedBy } from "./adapter.ts";
 
 const ACTION_WITHIN_MS = 120_000;
+const SILENT_WITHIN_MS = 10_000;
 const CLEAN_WITHIN_MS = 60_000;
 
 export interface Given {
@@ -115,6 +116,12 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   name = "";
   /** Sentences about actions that have failed, and about a znode that is left behind. */
   readonly mishaps: string[] = [];
+  readonly #halt = new AbortController();
+  /** Aborted when an action has failed, or a server has not come back. Another fault could then take the ensemble's quorum. */
+  readonly halted = this.#halt.signal;
+  /** The faults that were tried and not ended yet, such as "stop 2". */
+  readonly #faults = new Set<string>();
+  #cures: Promise<unknown> = Promise.resolve();
   readonly #given: Given;
   readonly #options: Options;
   readonly #roles: Roles<GivenServer>;
@@ -189,7 +196,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   async serves(timeoutMs: number): Promise<void> {
     await Promise.all(
       this.servers.map((it) => it.done.then(() => until(`${it.address} to serve`, () => it.serves(), { timeoutMs }))),
-    );
+    ).catch((error: unknown) => {
+      this.#halt.abort();
+      throw error;
+    });
   }
 
   async isolate(server: GivenServer): Promise<Lift> {
@@ -233,14 +243,33 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   }
 
   #failed(sentence: string): void {
+    this.#halt.abort();
     this.mishaps.push(sentence);
     this.#options.say(sentence);
   }
 
   async #perform(action: Action, at: Address): Promise<void> {
+    const fault = faultEndedBy(action);
+    if (fault === undefined) {
+      await this.#cures;
+      if (this.halted.aborted) return;
+      this.#faults.add(`${action} ${at.id}`);
+      await this.#attempt(action, at);
+    } else if (this.#faults.delete(`${fault} ${at.id}`)) {
+      this.#cures = Promise.all([this.#cures, this.#attempt(action, at)]);
+      await this.#cures;
+    }
+  }
+
+  async #attempt(action: Action, at: Address): Promise<void> {
     const server = this.servers[at.id - 1]!;
+    const call = async () => within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
+    const isSilent = async () => (await server.ask("srvr").catch(() => "")) === "";
     try {
-      await within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
+      // A Ctrl-C also ends the programs that a module has started, so the end of a fault is tried twice.
+      await (faultEndedBy(action) ? call().catch(call) : call());
+      if (action === "stop" || action === "pause")
+        await until("the server to fall silent", isSilent, { timeoutMs: SILENT_WITHIN_MS });
       if (action === "start") this.#options.events.started(server);
       if (action === "stop") {
         this.#roles.forget(server);

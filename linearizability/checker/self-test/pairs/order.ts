@@ -52,7 +52,7 @@ const sync: Pair[] = READS.flatMap((read) =>
 const syncMore: Pair[] = [
   {
     name: "a sync is answered by a server that lacks a write acknowledged before it, and nothing is read after it",
-    property: "C8",
+    property: "C9",
     script: `
       1 create /a 0
       2 get /a
