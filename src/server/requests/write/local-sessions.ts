@@ -30,6 +30,8 @@ export interface LocalSessionsOptions {
 export class LocalSessions implements Upstream {
   readonly #options: LocalSessionsOptions;
   readonly #tracker: SessionTracker;
+  /** Sessions whose closeSession went to the leader. A snapshot does not show whether it was committed. */
+  readonly #closing = new Set<SessionId>();
   #upstream: Upstream | null = null;
 
   constructor(options: LocalSessionsOptions) {
@@ -57,6 +59,8 @@ export class LocalSessions implements Upstream {
   /** A new role starts. A session whose upgrade is not committed is local until it is. */
   serve(upstream: Upstream): this {
     this.#upstream = upstream;
+    for (const id of this.#closing) this.#tracker.forget(id);
+    this.#closing.clear();
     for (const { id } of [...this.#tracker.views()]) {
       if (this.#options.isGlobal(id)) this.#tracker.forget(id);
       else if (!this.#tracker.isLocal(id)) this.#tracker.keepLocal(id);
@@ -71,6 +75,7 @@ export class LocalSessions implements Upstream {
       if (op === OpCode.closeSession && this.#options.closed(request)) return this.#tracker.forget(sessionId);
       if (this.#options.upgrades && this.mode !== "read-only" && createsEphemeral(request)) this.#upgrade(request);
     }
+    if (op === OpCode.closeSession && this.#tracker.has(sessionId)) this.#closing.add(sessionId);
     this.#role.submit(request);
   }
 
@@ -108,6 +113,7 @@ export class LocalSessions implements Upstream {
 
   /** A createSession or closeSession of this session was applied, so the ensemble knows it. */
   applied(sessionId: SessionId): void {
+    this.#closing.delete(sessionId);
     this.#tracker.forget(sessionId);
   }
 
