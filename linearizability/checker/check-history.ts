@@ -49,7 +49,7 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   const witnessed = performance.now();
   if (witness !== null) progress(`the witness is done after ${((witnessed - started) / 1000).toFixed(1)} s`);
   // A violation is certain already, so the search gets no time for difficult partitions.
-  const rounds = (witness?.violations.length ?? 0) > 0 ? budgets.slice(0, 1) : budgets;
+  const rounds = witness?.violations.some(isDocumented) ? budgets.slice(0, 1) : budgets;
   let search = only === "witness" ? null : checkBySearch(history, rounds, progress);
   // Zxids tie the orders of the znodes together, but without logs not those that a lost answer or an expiry has touched.
   const isSmall = logs === null && history.operations.count <= SMALL && witness?.violations.length === 0;

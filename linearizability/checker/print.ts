@@ -35,7 +35,7 @@ export function linesOf(judgement: Judgement): string[] {
   ];
 }
 
-export function verdictOf({ verdict, violations: [first], doubts }: Judgement): string {
+function verdictOf({ verdict, violations: [first], doubts }: Judgement): string {
   if (verdict === "unknown") return `unknown, ${doubts[0]!.reason}`;
   if (verdict === "violation") return `violation of ${titleOf(first!)}`;
   return `valid under ${MODEL}${first ? `; it lacks Zoetrope's ${titleOf(first)}` : ""}`;
@@ -65,7 +65,7 @@ function checks(judgement: Judgement): Check[] {
     const source = logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
     lines.push([
       "replay",
-      `of ${source}, in zxid order: ${witness.violations.length === 0 ? "valid" : "invalid"}`,
+      `of ${source}, in zxid order: ${witness.violations.length === 0 ? "valid" : "see below"}`,
       took.witness,
     ]);
   }

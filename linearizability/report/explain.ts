@@ -9,7 +9,7 @@ import { titleOf } from "../checker/promises.ts";
 import type { Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
 import type { History, Noted } from "../history/history.ts";
-import { isWrite, type Operations } from "../history/operations.ts";
+import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { moment } from "./numbers.ts";
@@ -56,7 +56,10 @@ export function explain(judgement: Judgement): Explanation[] {
 
 function explanationOf(judgement: Judgement, first: Violation): Explanation {
   const { violation, minimal } = bestExample(judgement, first);
-  const order = orderOf(judgement, minimal, violation);
+  const placed = orderOf(judgement, minimal, violation);
+  // A sync belongs behind all that was answered before it, whatever its zxid says.
+  const rankOf = ({ op, fits }: Placed) => (fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2);
+  const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
   const why = whyOf(judgement, violation, order);
   const events = minimal.proof?.events ?? [];
   const explained = { violation, minimal, order, why, events: nearMinimal(judgement, minimal, events) };

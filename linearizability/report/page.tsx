@@ -111,7 +111,7 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
   if (minimal.ops.length === 0) return [what];
   const total = judgement.history.operations.count;
   const how = minimal.proof
-    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ${minimal.ops.length} are drawn. They include every write that can bear on the marked answer, so it is wrong whatever the others did.`
+    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ${minimal.ops.length} are drawn. The marked answer is wrong whatever the others did.`
     : `Of ${whole(total)} operations these ${minimal.ops.length} are concerned. What is wrong with them is seen only beside the servers' logs, or all that came before.`;
   const names = ["client", "asked", "answer", "zxid", "server", "asked at", "answered at", "lines of history.jsonl"];
   return [

@@ -112,8 +112,7 @@ function missedBy(
   for (let i = 0; i < operations.count; i++) {
     if (fate[i] !== Fate.ordered || place[i]! <= place[read]! || operations.outcome[i] !== Outcome.ok) continue;
     if (operations.completed[i]! >= operations.invoked[sync]!) continue;
-    const path = operations.path[read]!;
-    if (operations.path[i] === path || operations.extra[i]!.ops?.some(({ args }) => args.path === path)) return i;
+    if (changesAnswer(operations, i, read)) return i;
     if (fate[best] !== Fate.ordered || place[i]! > place[best]!) best = i;
   }
   return best;
@@ -161,14 +160,19 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
   for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, findings);
 }
 
-/** Whether a write after a read's zxid and up to this one has changed its znode, or the children of that. */
+/** Whether a write after a read's zxid and up to this one would have changed its answer. */
 function missesChange(operations: Operations, { zxids, op, place }: Timeline, read: number, upTo: number): boolean {
+  return op
+    .subarray(lowerBound(zxids, place[read]! + 1), lowerBound(zxids, upTo + 1))
+    .some((i) => i >= 0 && changesAnswer(operations, i, read));
+}
+
+/** Whether a write has changed the znode of a read, or the children of that. */
+function changesAnswer(operations: Operations, write: number, read: number): boolean {
   const isSeen = ({ path, kind }: Effect) =>
     operations.path[read] === path ||
     ((kind === "create" || kind === "delete") && operations.path[read] === parentOf(path));
-  return op
-    .subarray(lowerBound(zxids, place[read]! + 1), lowerBound(zxids, upTo + 1))
-    .some((i) => i >= 0 && operations.outcome[i] !== Outcome.fail && effectsOf(operations, i).some(isSeen));
+  return operations.outcome[write] !== Outcome.fail && effectsOf(operations, write).some(isSeen);
 }
 
 /** The reads after such a sync are not necessarily stale, because the server may have caught up in between. */

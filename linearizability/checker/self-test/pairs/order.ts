@@ -39,7 +39,7 @@ const future: Pair[] = READS.flatMap((read) =>
 const sync: Pair[] = READS.flatMap((read) =>
   each({ ...SEEN, "a refused write": "create /a x" }, (name, write) => ({
     name: `${read} after a sync misses ${name}`,
-    property: "C8",
+    property: name === "a refused write" ? "C9" : "C8",
     script: `
       1 create /a 0
       2 get /a
