@@ -92,7 +92,7 @@ const LAYERS = {
     imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
   },
   // One real server among peers that run in this process.
-  "linearizability/peers": { imports: [...TESTING, ...TOOLING, "linearizability"] },
+  "linearizability/peers": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },
