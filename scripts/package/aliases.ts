@@ -23,11 +23,11 @@ const ALIASES = {
   // The original module exports the class itself.
   zookeeper: {
     code: [
-      'const client = require("zoetrope/compat/zookeeper").default;',
+      'const client = require("zoetrope/compat/zookeeper");',
       "module.exports = client;",
       ...["constants", "Promise", "ZooKeeper"].map((name) => `module.exports.${name} = client.${name};`),
     ],
-    types: ['import client = require("zoetrope/compat/zookeeper");', "export = client.default;"],
+    types: ['import client = require("zoetrope/compat/zookeeper");', "export = client;"],
   },
 };
 

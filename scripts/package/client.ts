@@ -13,13 +13,13 @@ export async function writeClientPackage(output: string): Promise<void> {
     read("package.json"),
   );
   const modules = await modulesOf([entries()["."]!, entries()["./recipes"]!]);
-  const files = modules.flatMap((file) => [".js", ".cjs", ".d.ts", ".d.cts"].map((end) => file.replace(/\.js$/, end)));
+  const files = modules.flatMap((file) =>
+    [".js", ".js.map", ".cjs", ".d.ts", ".d.cts"].map((end) => file.replace(/\.js$/, end)),
+  );
   rmSync(join(output, "build"), { recursive: true, force: true });
   // A module of types alone has no CommonJS twin.
   for (const file of ["LICENSE", ...files].filter((it) => existsSync(inCheckout(it))))
     cpSync(inCheckout(file), join(output, file));
-  // Source maps would double the download, and the compiled code has the sources' names and comments.
-  for (const file of modules) writeFileSync(join(output, file), read(file).replace(/^\/\/# sourceMappingURL.*/m, ""));
   const code = modules.map(read).join("\n");
   const imported = Object.entries(dependencies).filter(([name]) => new RegExp(`from "${name}["/]`).test(code));
   const manifest = {

@@ -17,6 +17,9 @@ export function entries(): Record<string, string> {
 /** A dependency that Jest could not load, so its code is included. */
 const ONLY_ESM = "hysnappy";
 
+/** By this export an ES module says what `require` returns. Only modules with a default export alone use it. */
+const WHOLE = "module.exports";
+
 /** npm packs no folder of that name. */
 const entryFileNames = ({ name }: { readonly name: string }) => `${name.replace(/^.*node_modules/, "_virtual")}.cjs`;
 
@@ -30,6 +33,7 @@ export async function writeCommonJs(): Promise<void> {
     output: {
       ...{ format: "cjs", exports: "named", esModule: true, comments: false, dynamicImportInCjs: false },
       ...{ dir: root, preserveModules: true, preserveModulesRoot: root, entryFileNames },
+      footer: ({ exports }) => (exports.includes(WHOLE) ? `module.exports = exports["${WHOLE}"];` : ""),
     },
   });
   copyFileSync(inCheckout(`node_modules/${ONLY_ESM}/LICENSE`), join(root, "_virtual", ONLY_ESM, "LICENSE"));
@@ -38,6 +42,9 @@ export async function writeCommonJs(): Promise<void> {
     const types = readFileSync(join(root, file), "utf8");
     const importing = (extension: string) => types.replace(/("\.[^"]*)\.[jt]s"/g, `$1${extension}"`);
     writeFileSync(join(root, file), importing(".js"));
-    writeFileSync(join(root, file.replace(/ts$/, "cts")), importing(".cjs"));
+    writeFileSync(
+      join(root, file.replace(/ts$/, "cts")),
+      importing(".cjs").replace(/^export default (?=ZooKeeper;)/m, "export = "),
+    );
   }
 }

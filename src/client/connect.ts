@@ -1,5 +1,6 @@
 /** Opens a session. */
 import type { Reporter } from "../common/io/environment.ts";
+import { type ArgumentType, FLAG, FUNCTION, OBJECT, requireOptions, requireType, TEXT, WHOLE } from "./arguments.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import { ConnectionCore } from "./connection/connection-core.ts";
 import type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
@@ -49,6 +50,23 @@ export interface ClientOptions {
   readonly report?: Reporter;
 }
 
+const OPTIONS: Readonly<Record<keyof ClientOptions, ArgumentType>> = {
+  sessionTimeoutMs: WHOLE,
+  renewSession: FLAG,
+  localExpiry: FLAG,
+  holdsRequests: FLAG,
+  readOnly: FLAG,
+  shuffle: FLAG,
+  maxFrameBytes: WHOLE,
+  backoff: OBJECT,
+  tls: OBJECT,
+  sasl: OBJECT,
+  session: OBJECT,
+  world: OBJECT,
+  observer: OBJECT,
+  report: FUNCTION,
+};
+
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_MAX_FRAME_BYTES = 64 * 1024 * 1024;
 const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 25, longestMs: 1000 };
@@ -56,14 +74,16 @@ const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 25, longestMs: 1000 };
 /**
  * Connects in the background; operations can be called at once.
  * @param connectString `host:port,host:port/chroot`
- * @throws BadArguments if the connect string or an option is invalid
+ * @throws BadArguments if the connect string or an option is invalid; TypeError if an option is unknown or of another type
  */
 export function connect(connectString: string, options: ClientOptions = {}): ZooKeeper {
+  requireType("connectString", connectString, TEXT);
   const { servers, chroot } = parseConnectString(connectString);
-  if ("timeoutMs" in options)
-    throw new BadArguments(null, "connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })");
+  if ("timeoutMs" in Object(options))
+    throw new TypeError("connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })");
+  requireOptions(options, OPTIONS);
   const { sessionTimeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  if (!Number.isInteger(sessionTimeoutMs) || sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31)
+  if (sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31)
     throw new BadArguments(null, `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`);
   if (options.tls != null && "pfx" in options.tls && options.tls.pfx !== undefined)
     throw new BadArguments(

@@ -24,6 +24,8 @@ export type ClientIoEffect =
 
 /** Methods that the environment calls on a client. */
 export interface ClientInputs {
+  /** The host of a socket that is being opened stands for so many servers, which the environment tries in turn. */
+  nameResolved?(socket: ClientSocketId, servers: number): void;
   socketConnected(socket: ClientSocketId): void;
   /** The client may keep a reference to the chunk. */
   socketData(socket: ClientSocketId, chunk: Buffer): void;

@@ -1,5 +1,6 @@
 /** When a call gives up: its signal, its time limit, or the end of the call that it is part of. */
-import { BadArguments, errorFor, OperationTimeout, WriteAborted, withUnknownOutcome } from "./errors.ts";
+import { errorFor, OperationTimeout, WriteAborted, withUnknownOutcome } from "./errors.ts";
+import type { Guard } from "./guard.ts";
 import type { ClientEnvironment, Wait } from "./io.ts";
 
 /** After either of these has ended a call, none of its requests is sent any more, except to clean up. */
@@ -16,8 +17,17 @@ export interface Limits extends WaitOptions {
    * also in a new session. A write is sent at most once, and rejects with SessionExpired if its session ends first.
    */
   readonly retry?: boolean | undefined;
-  /** A read sees every write that was acknowledged to any client before the call. It costs a `sync`. */
+  /** A read sees every write that was acknowledged to any client before the call. It costs a txn. */
   readonly linearizable?: boolean | undefined;
+}
+
+/** What only recipes add to the limits of a call. */
+interface RecipeLimits extends Limits {
+  /** Whether it may write in later sessions. */
+  readonly anySession?: boolean;
+  /** Whether its request overtakes those that the client holds back. */
+  readonly isUrgent?: boolean;
+  readonly guard?: Guard;
 }
 
 /** What a limit needs of its client. */
@@ -39,6 +49,8 @@ const CANCELLED = new Error("The work was cancelled.");
 export class Limit {
   readonly retry: boolean;
   readonly linearizable: boolean;
+  readonly isUrgent: boolean;
+  readonly guard: Guard | undefined;
   /** On the client's monotonic clock. */
   readonly untilMs: number;
   readonly #client: LimitedClient;
@@ -52,13 +64,10 @@ export class Limit {
   #disarm: (() => void)[] = [];
   #end: "timer" | "cancelled" | null = null;
 
-  /** @throws BadArguments */
-  constructor(client: LimitedClient, limits: Limits & { readonly anySession?: boolean }, parent?: Limit | null) {
+  constructor(client: LimitedClient, limits: RecipeLimits, parent?: Limit | null) {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY, retry, linearizable } = limits;
-    if (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs))
-      throw new BadArguments(null, `timeoutMs is a number of milliseconds, not ${JSON.stringify(String(timeoutMs))}`);
-    if (signal != null && typeof signal.addEventListener !== "function")
-      throw new BadArguments(null, "signal is an AbortSignal, such as the `signal` of an AbortController");
+    this.isUrgent = limits.isUrgent === true;
+    this.guard = limits.guard;
     this.#renewals = limits.anySession || parent !== undefined ? null : client.core.renewals;
     this.retry = Boolean(retry);
     this.linearizable = Boolean(linearizable);

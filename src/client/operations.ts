@@ -3,6 +3,19 @@ import type { Acl } from "../../spec/vocabulary.ts";
 import type { MultiOp } from "../common/protocol/multi.ts";
 import { CreateFlags, OpCode, Perms } from "../common/protocol/opcodes.ts";
 import { validatePath } from "../common/protocol/path.ts";
+import {
+  ACL,
+  type ArgumentType,
+  FLAG,
+  OBJECT,
+  type OptionTypes,
+  oneOf,
+  requireOptions,
+  requireType,
+  TEXT,
+  VERSION,
+  WHOLE,
+} from "./arguments.ts";
 import { withChroot } from "./replies.ts";
 
 /** Text is sent as UTF-8; null differs from empty. */
@@ -67,6 +80,26 @@ export function toBytes(data: Data): Buffer | null {
   throw new TypeError(`Data is bytes, text or null, not ${typeof data}; for JSON use set(path, value, { as: "json" })`);
 }
 
+/** @internal */
+export const CREATE_OPTIONS: OptionTypes = {
+  acl: ACL,
+  ephemeral: FLAG,
+  sequential: FLAG,
+  container: FLAG,
+  ttlMs: WHOLE,
+};
+
+const OP_TYPE = oneOf("create", "delete", "setData", "check");
+/** `toBytes` checks it. */
+const DATA: ArgumentType = ["data", () => true];
+const VERSIONED: OptionTypes = { type: OP_TYPE, path: TEXT, version: VERSION };
+const OP_FIELDS: Readonly<Record<TransactionOp["type"], OptionTypes>> = {
+  create: { type: OP_TYPE, path: TEXT, data: DATA, options: OBJECT },
+  delete: VERSIONED,
+  setData: { ...VERSIONED, data: DATA },
+  check: VERSIONED,
+};
+
 /** The create flags, or an error message if the options contradict each other. */
 export function createFlags(options: CreateOptions): CreateFlags | string {
   const { ephemeral = false, sequential = false, container = false, ttlMs } = options;
@@ -103,6 +136,7 @@ export function isSequential(flags: CreateFlags): boolean {
 
 /** Why a path is invalid, in Java's words (PathUtils); null if it is valid. Sequential paths may end in a slash. */
 export function pathProblem(path: string, sequential = false): string | null {
+  requireType("path", path, TEXT);
   const reason = validatePath(sequential ? `${path}1` : path);
   if (reason === null || reason.startsWith("Path ")) return reason;
   return `Invalid path string "${path}" caused by ${reason}`;
@@ -110,6 +144,8 @@ export function pathProblem(path: string, sequential = false): string | null {
 
 /** The op in the form that a multi contains, or an error message. */
 export function toMultiOp(op: TransactionOp, chroot: string): MultiOp | string {
+  requireType("type", op.type, OP_TYPE);
+  requireOptions(op, OP_FIELDS[op.type]);
   if (op.type !== "create") {
     const problem = pathProblem(op.path);
     if (problem !== null) return problem;
@@ -129,6 +165,7 @@ export function toMultiOp(op: TransactionOp, chroot: string): MultiOp | string {
 
 function toCreateOp(op: Extract<TransactionOp, { type: "create" }>, chroot: string): MultiOp | string {
   const options = op.options ?? {};
+  requireOptions(options, CREATE_OPTIONS);
   const flags = createFlags(options);
   if (typeof flags === "string") return flags;
   const problem = pathProblem(op.path, isSequential(flags));

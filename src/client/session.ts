@@ -1,6 +1,7 @@
 /** The session of a client: its state, how it begins and how it ends. */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { FUNCTION, requireOptions, requireType, WAIT_OPTIONS } from "./arguments.ts";
 import type { Loop } from "./async-queue.ts";
 import { AsyncQueue } from "./async-queue.ts";
 import { type ClientPhase, SESSION_STATES } from "./connection/client-phase.ts";
@@ -33,6 +34,7 @@ export abstract class Session implements AsyncDisposable {
   readonly completions = new InOrder();
   readonly #listeners = new Set<StateListener>();
   readonly #ended = new AbortController();
+  readonly #unfinished = new Set<Promise<unknown>>();
 
   /**
    * Applications call `connect` (index.ts); tests and simulators pass a core with their own I/O.
@@ -128,6 +130,7 @@ export abstract class Session implements AsyncDisposable {
 
   /** @returns a function that removes the listener */
   onState(listener: StateListener): () => void {
+    requireType("listener", listener, FUNCTION);
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -158,7 +161,9 @@ export abstract class Session implements AsyncDisposable {
    * @param options `timeoutMs` is by default the session timeout
    * @throws OperationTimeout that says for each server why it does not serve; the reason of `ended`
    */
-  async connected({ signal, timeoutMs = this.sessionTimeoutMs }: WaitOptions = {}): Promise<void> {
+  async connected(options: WaitOptions = {}): Promise<void> {
+    requireOptions(options, WAIT_OPTIONS);
+    const { signal, timeoutMs = this.sessionTimeoutMs } = options;
     if (this.core.serves && !this.ended.aborted) return;
     const arrived = this.core.awaitState();
     try {
@@ -185,7 +190,8 @@ export abstract class Session implements AsyncDisposable {
 
   /**
    * Ends the session. If a server could be reached, its ephemeral nodes are deleted when this resolves. Earlier
-   * operations are still answered; later ones reject with ClientClosed. Never rejects.
+   * operations are still answered; later ones reject with ClientClosed. Never rejects. If `dequeue` is just taking an item
+   * or putting it back, the session stays open until that is done, for at most a third of its timeout.
    */
   close(): Promise<void> {
     return new Promise((resolve) => {
@@ -202,8 +208,20 @@ export abstract class Session implements AsyncDisposable {
       });
       // Holders of locks learn of the end before any server does.
       this.#end("Closed");
-      this.core.close();
+      if (this.#unfinished.size === 0) return this.core.close();
+      const cancel = this.after(this.sessionTimeoutMs / 3, () => this.core.close());
+      void Promise.all(this.#unfinished).then(() => {
+        cancel();
+        this.core.close();
+      });
     });
+  }
+
+  /** For work in the background that would lose data if the session ended before it. @internal */
+  finishBeforeClose(work: Promise<unknown>): void {
+    const forget = () => this.#unfinished.delete(finished);
+    const finished: Promise<unknown> = work.then(forget, forget);
+    this.#unfinished.add(finished);
   }
 
   /** `await using zk = connect(…)` closes it. */

@@ -31,7 +31,7 @@ test.for(["zod", "effect"] as const)("values are checked by a schema of %s, in b
 
 test("a schema of effect that was not converted is named as the mistake", async (t) => {
   const zk = (await TestEnsemble.for(t)).connect();
-  await expect(zk.set("/a", 1 as never, { as: S.Number as never })).rejects.toThrow("Schema.standardSchemaV1");
+  expect(() => zk.set("/a", 1 as never, { as: S.Number as never })).toThrow("Schema.standardSchemaV1");
 });
 
 test("concurrent updates are all applied, and `set` with a version is refused after one", async (t) => {
@@ -75,7 +75,7 @@ test("many updates of one client take a few requests each, and a limit in the wr
   const zk = (await TestEnsemble.for(t)).connect({ observer: { requested: () => requests++ } });
   await Promise.all(Array.from({ length: 100 }, () => zk.update("/n", (text = "") => `${text}x`)));
   expect([(await zk.get("/n")).value.length, requests < 500]).toEqual([100, true]);
-  await expect(zk.get("/n", { timeoutMs: 1 } as object)).rejects.toThrow("zk.with({ timeoutMs })");
+  expect(() => zk.get("/n", { timeoutMs: 1 } as object)).toThrow("zk.with({ timeoutMs })");
   expect(() => zk.with({ signal: new AbortController() as never }).delete("/n")).toThrow("signal is an AbortSignal");
 });
 

@@ -1,6 +1,7 @@
 /** The data of nodes as text, JSON and typed values. */
 import type { Acl } from "../../spec/vocabulary.ts";
-import { BadArguments, BadVersion, InvalidValue, NodeExists, NoNode } from "./errors.ts";
+import type { ArgumentType } from "./arguments.ts";
+import { BadVersion, InvalidValue, NodeExists, NoNode } from "./errors.ts";
 import type { Limit } from "./limit.ts";
 import { type Data, OPEN_ACL, toBytes } from "./operations.ts";
 import type { Stat } from "./replies.ts";
@@ -49,6 +50,12 @@ export interface NodeValue<T> {
   readonly stat: Stat;
 }
 
+/** @internal */
+export const FORMAT: ArgumentType = [
+  `"bytes", "text", "json" or a Standard Schema, such as zod's or Schema.standardSchemaV1(…) of effect`,
+  (it) => it === "bytes" || it === "text" || it === "json" || "~standard" in Object(it),
+];
+
 /** @throws InvalidValue @internal */
 export async function decode<F extends Format>(path: string, data: Buffer | null, format?: F): Promise<ValueOf<F>> {
   if (format === "bytes") return (data ?? Buffer.alloc(0)) as ValueOf<F>;
@@ -61,12 +68,7 @@ export async function decode<F extends Format>(path: string, data: Buffer | null
     throw new InvalidValue(path, (error as Error).message, error);
   }
   if (format === "json") return json as ValueOf<F>;
-  const standard = (format as Partial<StandardSchema> | null)?.["~standard"];
-  if (standard === undefined) {
-    const formats = `"bytes", "text", "json" or a Standard Schema, such as zod's or Schema.standardSchemaV1(…) of effect`;
-    throw new BadArguments(path, `\`as\` is ${formats}`);
-  }
-  const result = await standard.validate(json);
+  const result = await format["~standard"].validate(json);
   if (result.issues === undefined) return result.value as ValueOf<F>;
   throw new InvalidValue(path, result.issues.map(describe).join("; "), result.issues);
 }
@@ -92,9 +94,11 @@ export async function getValue<F extends Format>(
   path: string,
   options: FormatOption<F>,
 ): Promise<NodeValue<ValueOf<F>>> {
-  const { as } = withoutLimits(path, options);
+  const { as } = options;
   const { data, stat } = await operations.getData(path);
-  return { value: await limit.race(decode(path, data, as), path), stat };
+  const decoded = decode(path, data, as);
+  // Only a schema can take its time.
+  return { value: await (as === undefined || typeof as === "string" ? decoded : limit.race(decoded, path)), stat };
 }
 
 /** @internal */
@@ -105,7 +109,7 @@ export async function setValue<F extends Format>(
   input: unknown,
   options: WriteOptions<F> & { readonly version?: number },
 ): Promise<void> {
-  const { as, version, acl = OPEN_ACL } = withoutLimits(path, options);
+  const { as, version, acl = OPEN_ACL } = options;
   const { data } = await limit.race(encode(path, input, as), path);
   if (version !== undefined) return void (await operations.setData(path, data, version));
   while ((await operations.setData(path, data).catch(unless([NoNode], null))) === null)
@@ -122,7 +126,7 @@ export async function updateValue<F extends Format>(
   options: WriteOptions<F>,
   losers: Map<string, Promise<unknown>>,
 ): Promise<ValueOf<F>> {
-  const { as, acl = OPEN_ACL } = withoutLimits(path, options);
+  const { as, acl = OPEN_ACL } = options;
   const isJson = as !== undefined && as !== "text" && as !== "bytes";
   const attempt = async () => {
     const node = await operations.getData(path).catch(unless([NoNode], null));
@@ -155,11 +159,4 @@ export async function updateValue<F extends Format>(
   } finally {
     leave();
   }
-}
-
-/** In JavaScript, a limit in the wrong place would be ignored. */
-function withoutLimits<T extends object>(path: string, options: T): T {
-  const name = ["timeoutMs", "signal", "retry", "linearizable"].find((one) => one in options);
-  if (name !== undefined) throw new BadArguments(path, `${name} is an option of zk.with({ ${name} })`);
-  return options;
 }

@@ -8,6 +8,21 @@ import type { JuteWriter } from "../common/protocol/jute/jute-writer.ts";
 import { type MultiOp, writeMultiRequest } from "../common/protocol/multi.ts";
 import { AddWatchMode, type CreateFlags, OpCode, WatcherType } from "../common/protocol/opcodes.ts";
 import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from "../common/protocol/records.ts";
+import {
+  ACL,
+  FLAG,
+  FUNCTION,
+  LIMITS,
+  OBJECTS,
+  oneOf,
+  requireOptions,
+  requireType,
+  SIGNAL,
+  TEXT,
+  TEXTS,
+  VERSION,
+  WHOLE,
+} from "./arguments.ts";
 import type { Loop } from "./async-queue.ts";
 import { Request } from "./connection/request.ts";
 import { BadArguments, ConnectionLoss, errorFor, NoWatcher } from "./errors.ts";
@@ -16,6 +31,7 @@ import { Limit, type Limits } from "./limit.ts";
 import { limitedOperations, type OperationName, under } from "./limited-operations.ts";
 import {
   ANY_VERSION,
+  CREATE_OPTIONS,
   type CreateOptions,
   type CreateWithParents,
   createFlags,
@@ -37,6 +53,7 @@ import { Session } from "./session.ts";
 import { Transaction } from "./transaction.ts";
 import { createWithParents, deleteAll } from "./trees.ts";
 import {
+  FORMAT,
   type Format,
   type FormatOption,
   getValue,
@@ -62,6 +79,9 @@ const WATCHES_OF_TYPE = {
   any: { code: WatcherType.any, kinds: WATCH_KINDS },
 } as const satisfies Record<string, { code: number; kinds: readonly WatchKind[] }>;
 
+const WATCH_TYPE = oneOf(...Object.keys(WATCHES_OF_TYPE));
+const WITH_PARENTS = { ...CREATE_OPTIONS, parents: FLAG };
+
 /** Never prefixed with the chroot. */
 const CONFIG_PATH = "/zookeeper/config";
 
@@ -77,6 +97,9 @@ const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
 /**
  * Operations reject with a ZooKeeperError (errors.ts). The client reconnects by itself and keeps its session and watches;
  * if the session has expired, it begins a new one. AuthFailed and ClientClosed are final.
+ *
+ * Beside the errors that it names, every operation can reject with ConnectionLoss, SessionExpired, ClientClosed, or
+ * BadArguments for an invalid path. An argument of another type or an unknown option throws a TypeError at the call.
  */
 export class ZooKeeper extends Session {
   /** By path: the last `update` that waits for another attempt. */
@@ -90,6 +113,7 @@ export class ZooKeeper extends Session {
    * ```
    */
   with(limits: Limits): Operations {
+    requireOptions(limits, LIMITS);
     return limitedOperations(this, () => new Limit(this, limits));
   }
 
@@ -98,6 +122,7 @@ export class ZooKeeper extends Session {
    * refuses it, the session ends with AuthFailed.
    */
   addAuth(scheme: string, auth: Data): Promise<void> {
+    requireType("scheme", scheme, TEXT);
     const request = new Request(OpCode.auth, null);
     const promise = request.promise<void>();
     this.core.addAuth(scheme, toBytes(auth), request);
@@ -115,6 +140,8 @@ export class ZooKeeper extends Session {
    * @throws NoNode, InvalidValue
    */
   get<const F extends Format = "text">(path: string, options: FormatOption<F> = {}): Promise<NodeValue<ValueOf<F>>> {
+    requireType("path", path, TEXT);
+    requireOptions(options, { as: FORMAT });
     return getValue(...this.#limited(), path, options);
   }
 
@@ -127,6 +154,8 @@ export class ZooKeeper extends Session {
     value: InputOf<F>,
     options: WriteOptions<F> & { readonly version?: number } = {},
   ): Promise<void> {
+    requireType("path", path, TEXT);
+    requireOptions(options, { as: FORMAT, acl: ACL, version: VERSION });
     return setValue(...this.#limited(), path, value, options);
   }
 
@@ -134,42 +163,69 @@ export class ZooKeeper extends Session {
    * Compare-and-set: reads the value (undefined if the node is missing), and writes what `change` returns unless
    * somebody has written in between. Then it begins again, so `change` may be called several times.
    * @returns the new value
+   * @throws InvalidValue, NoAuth, and what `change` throws
    */
   update<const F extends Format = "text">(
     path: string,
     change: Update<F>,
     options: WriteOptions<F> = {},
   ): Promise<ValueOf<F>> {
+    requireType("path", path, TEXT);
+    requireType("change", change, FUNCTION);
+    requireOptions(options, { as: FORMAT, acl: ACL });
     return updateValue(...this.#limited(), path, change, options, this.#updates);
   }
 
   // ---- reads
 
-  /** @param watcher receives one event: the node was created or deleted, or its data changed */
+  /**
+   * A node's metadata; null if there is no such node.
+   * @param watcher receives one event: the node was created or deleted, or its data changed
+   * @throws NoAuth
+   */
   exists(path: string, watcher?: Watcher): Promise<Stat | null> {
     return this.#read(OpCode.exists, path, watcher, "data");
   }
 
-  /** @param watcher receives one event: the node was deleted, or its data changed */
+  /**
+   * A node's bytes and metadata.
+   * @param watcher receives one event: the node was deleted, or its data changed
+   * @throws NoNode, NoAuth; the watcher is then not set
+   */
   getData(path: string, watcher?: Watcher): Promise<DataResult> {
     return this.#read(OpCode.getData, path, watcher, "data");
   }
 
-  /** @param watcher receives one event: the node was deleted, or its list of children changed */
+  /**
+   * The names of a node's children, not their paths, in no particular order.
+   * @param watcher receives one event: the node was deleted, or its list of children changed
+   * @throws NoNode, NoAuth; the watcher is then not set
+   */
   getChildren(path: string, watcher?: Watcher): Promise<readonly string[]> {
     return this.#read(OpCode.getChildren, path, watcher, "child");
   }
 
-  /** @param watcher receives one event: the node was deleted, or its list of children changed */
+  /**
+   * As `getChildren`, with the node's metadata.
+   * @param watcher receives one event: the node was deleted, or its list of children changed
+   * @throws NoNode, NoAuth; the watcher is then not set
+   */
   getChildren2(path: string, watcher?: Watcher): Promise<ChildrenResult> {
     return this.#read(OpCode.getChildren2, path, watcher, "child");
   }
 
+  /**
+   * A node's access control list and metadata. Without the permission ADMIN, the hashes of passwords are hidden.
+   * @throws NoNode, NoAuth
+   */
   getAcl(path: string): Promise<AclResult> {
     return this.#onPath(new Request(OpCode.getACL, path), path);
   }
 
-  /** Number of all nodes below the path. */
+  /**
+   * Number of all nodes below the path.
+   * @throws NoNode, NoAuth
+   */
   getAllChildrenNumber(path: string): Promise<number> {
     return this.#onPath(new Request(OpCode.getAllChildrenNumber, path), path);
   }
@@ -179,6 +235,9 @@ export class ZooKeeper extends Session {
     return this.#onPath(new Request(OpCode.getEphemerals, prefix), prefix);
   }
 
+  /**
+   * The identities that the server has authenticated on this connection.
+   */
   whoAmI(): Promise<readonly ClientInfo[]> {
     const request = new Request(OpCode.whoAmI, null);
     return this.#request<readonly ClientInfo[]>(request, () => {});
@@ -192,10 +251,15 @@ export class ZooKeeper extends Session {
     return this.#read(OpCode.getData, CONFIG_PATH, watcher, "data");
   }
 
-  /** Several reads in one request, executed at the same moment. Each succeeds or fails on its own. */
+  /**
+   * Several reads in one request, executed at the same moment. Each succeeds or fails on its own.
+   * @returns for each read its result or its error, in order
+   */
   multiRead(ops: readonly ReadOp[]): Promise<readonly ReadResult[]> {
+    requireType("ops", ops, OBJECTS);
     const wire: MultiOp[] = [];
     for (const { type, path } of ops) {
+      requireType("type", type, oneOf("getData", "getChildren"));
       const problem = pathProblem(path);
       if (problem !== null) return Promise.reject(new BadArguments(path, problem));
       wire.push({ type: OpCode[type], path: withChroot(path, this.chroot), watch: false });
@@ -203,15 +267,23 @@ export class ZooKeeper extends Session {
     return this.#multi(OpCode.multiRead, ops, wire);
   }
 
-  /** After this, reads of this session see every write that was acknowledged to any client before the call. */
+  /**
+   * After this, reads of this session see every write that was acknowledged to any client before the call.
+   * Apache's servers do not always keep to that; `with({ linearizable: true })` holds there too.
+   */
   sync(path: string): Promise<void> {
     return this.#onPath(new Request(OpCode.sync, path), path);
   }
 
   // ---- writes
 
-  /** @returns the path, including the sequence number of a sequential node */
+  /**
+   * Creates a node.
+   * @returns the path, including the sequence number of a sequential node
+   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth, InvalidAcl, QuotaExceeded
+   */
   create(path: string, data: Data = null, options: CreateWithParents = {}): Promise<string> {
+    requireOptions(options, WITH_PARENTS);
     if (options.parents === true) {
       const { parents: _, ...own } = options;
       const operations = this.#limited()[0];
@@ -222,16 +294,27 @@ export class ZooKeeper extends Session {
     const flags = createFlags(options);
     // The server always returns a Stat for containers and TTL nodes.
     if (typeof flags !== "string" && createOpCode(flags, false) !== OpCode.create) {
-      return this.create2(path, data, options).then((created) => created.path);
+      const { parents: _, ...own } = options;
+      return this.create2(path, data, own).then((created) => created.path);
     }
     return this.#create(path, data, options, flags, false);
   }
 
+  /**
+   * As `create`. It returns the path and the new node's metadata.
+   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth, InvalidAcl, QuotaExceeded
+   */
   create2(path: string, data: Data = null, options: CreateOptions = {}): Promise<CreateResult> {
+    requireOptions(options, CREATE_OPTIONS);
     return this.#create(path, data, options, createFlags(options), true);
   }
 
+  /**
+   * Deletes a node if its `Stat.version` is `version`; -1 matches any.
+   * @throws NoNode, NotEmpty, BadVersion, NoAuth
+   */
   delete(path: string, version = ANY_VERSION): Promise<void> {
+    requireType("version", version, VERSION);
     return this.#versioned(new Request(OpCode.delete, path), path, version);
   }
 
@@ -239,13 +322,20 @@ export class ZooKeeper extends Session {
    * Deletes a node and everything below it, leaves first and not atomically. A missing node is not an error.
    * @throws NotEmpty if other clients keep creating nodes there */
   deleteAll(path: string): Promise<void> {
+    requireType("path", path, TEXT);
     if (path === "/" && this.chroot === "") return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
     return deleteAll(this.#limited()[0], path);
   }
 
+  /**
+   * Replaces a node's data if its `Stat.version` is `version`; -1 matches any.
+   * @returns the new metadata
+   * @throws NoNode, BadVersion, NoAuth, QuotaExceeded
+   */
   setData(path: string, data: Data, version = ANY_VERSION): Promise<Stat> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
+    requireType("version", version, VERSION);
     const bytes = toBytes(data);
     const request = new Request(OpCode.setData, path);
     const promise = request.promise<Stat>();
@@ -259,8 +349,15 @@ export class ZooKeeper extends Session {
     return promise;
   }
 
-  /** @param version compared with `Stat.aversion` */
+  /**
+   * Replaces a node's access control list.
+   * @param version compared with `Stat.aversion`
+   * @returns the new metadata
+   * @throws NoNode, BadVersion, NoAuth, InvalidAcl
+   */
   setAcl(path: string, acl: readonly Acl[], version = ANY_VERSION): Promise<Stat> {
+    requireType("acl", acl, ACL);
+    requireType("version", version, VERSION);
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     const serverPath = withChroot(path, this.chroot);
@@ -271,11 +368,16 @@ export class ZooKeeper extends Session {
 
   /** Rejects with BadVersion or NoNode. This takes a txn, because the check is ordered among the writes. */
   check(path: string, version: number): Promise<void> {
+    requireType("version", version, VERSION);
     return this.multi([{ type: "check", path, version }]).then(() => {});
   }
 
-  /** Executes all ops or none. If one fails, the error has its code, and `results` the code of each op. */
+  /**
+   * Executes all ops or none. If one fails, the error has its code, and `results` the code of each op.
+   * @returns the result of each op, in order
+   */
   multi(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
+    requireType("ops", ops, OBJECTS);
     const wire: MultiOp[] = [];
     for (const op of ops) {
       const converted = toMultiOp(op, this.chroot);
@@ -289,8 +391,11 @@ export class ZooKeeper extends Session {
    * Changes the members of the ensemble. Requires `reconfigEnabled` on the servers and write permission for
    * /zookeeper/config.
    * @returns the new configuration, as `getConfig` does
+   * @throws ReconfigDisabled, ReconfigInProgress, NewConfigNoQuorum, BadVersion, NoAuth
    */
-  reconfig({ joining, leaving, members, fromVersion = -1 }: ReconfigOptions): Promise<DataResult> {
+  reconfig(options: ReconfigOptions): Promise<DataResult> {
+    requireOptions(options, { joining: TEXTS, leaving: TEXTS, members: TEXTS, fromVersion: WHOLE });
+    const { joining, leaving, members, fromVersion = -1 } = options;
     const list = (servers: readonly string[] | undefined): string | null => servers?.join(",") ?? null;
     return this.#request(new Request(OpCode.reconfig, null), (writer) =>
       ReconfigRequest.write(writer, {
@@ -319,13 +424,18 @@ export class ZooKeeper extends Session {
    * ```
    */
   watch(path: string, options: WatchOptions = {}): Loop<WatchedEvent> {
+    requireType("path", path, TEXT);
+    requireOptions(options, { recursive: FLAG, signal: SIGNAL });
     return watchEvents(this, path, options);
   }
 
   /**
    * Sets a persistent watch on a node and its list of children, or (`recursive`) on the node and everything below it.
    */
-  addWatch(path: string, watcher: Watcher, { recursive = false } = {}): Promise<void> {
+  addWatch(path: string, watcher: Watcher, options: { readonly recursive?: boolean } = {}): Promise<void> {
+    requireType("watcher", watcher, FUNCTION);
+    requireOptions(options, { recursive: FLAG });
+    const { recursive = false } = options;
     const shared = this.core.stream.watches.shared.get(withChroot(path, this.chroot));
     if (shared !== undefined) shared.recursive ||= recursive;
     const mode = (shared?.recursive ?? recursive) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
@@ -342,8 +452,13 @@ export class ZooKeeper extends Session {
     path: string,
     type: keyof typeof WATCHES_OF_TYPE = "any",
     watcher?: Watcher,
-    { local = false } = {},
+    options: { readonly local?: boolean } = {},
   ): Promise<void> {
+    requireType("path", path, TEXT);
+    requireType("type", type, WATCH_TYPE);
+    if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
+    requireOptions(options, { local: FLAG });
+    const { local = false } = options;
     const { code, kinds } = WATCHES_OF_TYPE[type];
     const { stream } = this.core;
     const { watches } = stream;
@@ -379,12 +494,14 @@ export class ZooKeeper extends Session {
   #multi<T>(op: number, ops: readonly { readonly path: string }[], wire: readonly MultiOp[]): Promise<T> {
     const request = new Request(op, null);
     request.paths = ops.map(({ path }) => path);
+    request.onlyChecks = wire.every(({ type }) => type === OpCode.check);
     return this.#request(request, (writer) => writeMultiRequest(writer, wire));
   }
 
   #read<T>(op: number, path: string, watcher: Watcher | undefined, kind: WatchKind): Promise<T> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
+    if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
     const request = watcher === undefined ? new Request(op, path) : new Request(op, path, watcher, kind);
     const promise = request.promise<T>();
     const writer = this.core.open(request);

@@ -28,6 +28,7 @@ import {
   type Lease,
   lead,
   TreeCache,
+  withLock,
 } from "../../src/client/recipes/index.ts";
 import { openProxy } from "./proxy.ts";
 
@@ -76,6 +77,34 @@ for (const { name, classPath } of SERVERS) {
           .toBe(zk.sessionId);
       },
     );
+
+    test("a counter under withLock loses no increment to a holder that outlives its session", async () => {
+      await using proxy = await openProxy(ensemble.addresses);
+      await using client = connect(proxy.address, { sessionTimeoutMs: SESSION_MS });
+      await other.set("/counted", "0");
+      const increment = withLock(client, "/counting", async ({ zk }) => {
+        const { value } = await zk.get("/counted");
+        const heal = proxy.cut();
+        await withLock(other, "/counting", ({ zk }) => zk.set("/counted", "100"));
+        heal();
+        await client.connected({ timeoutMs: 20_000 });
+        await zk.set("/counted", `${Number(value) + 1}`);
+      });
+      await expect(increment).rejects.toMatchObject({ name: "LeaseLost" });
+      expect((await other.with({ linearizable: true }).get("/counted")).value).toBe("100");
+    });
+
+    test("a holder keeps its lock while its own reads fill the link for longer than a lease", async () => {
+      const data = Buffer.alloc(10_000);
+      await other.create("/large");
+      await Promise.all(Array.from({ length: 1000 }, (_, index) => other.create(`/large/${index}`, data)));
+      await using proxy = await openProxy(ensemble.addresses);
+      await using zk = connect(proxy.address, { sessionTimeoutMs: 6000 });
+      const lease = await acquireLock(zk, "/filling");
+      proxy.link.back.disturb({ bytesPerSecond: 2e6 });
+      await using cache = await TreeCache.of(zk, "/large");
+      expect([cache.size, lease.state]).toEqual([1001, "holding"]);
+    });
 
     test("loops and watchers of every kind share a path, in either order", async () => {
       for (const cacheFirst of [true, false]) {

@@ -92,6 +92,11 @@ test("programs for the older clients work with their package names", async () =>
   expect(await run("older.mjs", named)).toBe("true -122 1");
 });
 
+test.for([[], ["--no-experimental-require-module"]])("require returns the class of zookeeper (%s)", async (flags) => {
+  const source = 'const ZooKeeper = require("zoetrope/compat/zookeeper"); console.log(new ZooKeeper("a:1").state);';
+  expect(await run("class.cjs", source, { flags })).toBe("0");
+});
+
 test("a process that imports and requires the package has one copy of it", async () => {
   const source = 'import("zoetrope").then(({ connect }) => console.log(connect === require("zoetrope").connect));';
   expect(await run("both.cjs", source)).toBe("true");
@@ -187,15 +192,15 @@ test("the client can be imported where code generation is off", async () => {
   await run("no-eval.mjs", source, { flags: ["--disallow-code-generation-from-strings"] });
 });
 
-test("the client package works alone, has no server, and has at most 300 KB of code and of download", async () => {
+test("the client package works alone, has no server, has source maps, and installs a few megabytes", async () => {
   const [folder, cwd] = [join(place, "client"), join(place, "client-project")];
   await writeClientPackage(folder);
   expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
-  const code = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".js"));
-  expect(code.reduce((bytes, file) => bytes + statSync(join(folder, file)).size, 0)).toBeLessThan(300_000);
-  const tarball = await pack(folder);
-  expect(statSync(tarball).size).toBeLessThan(300_000);
-  await install(cwd, tarball);
+  await install(cwd, await pack(folder));
+  const files = readdirSync(cwd, { recursive: true, encoding: "utf8" });
+  expect(files.reduce((bytes, file) => bytes + statSync(join(cwd, file)).size, 0)).toBeLessThan(5e6);
+  const args = ["--enable-source-maps", "--eval", 'require("zoetrope-client").connect("")'];
+  expect((await execa(process.execPath, args, { cwd, reject: false })).stderr).toMatch(/client\/connect\.ts:\d+/);
   const source = `import { connect } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");

@@ -1,5 +1,13 @@
 /** Models of locks, permits and elections: who may hold at the same time, and that everybody gets a turn. */
-import { LeaseLost, NodeExists, type Operations, type SessionId, type ZooKeeper } from "../../../src/client/index.ts";
+import {
+  LeaseLost,
+  NodeExists,
+  type Operations,
+  type SessionId,
+  type Stat,
+  type ZooKeeper,
+  ZooKeeperError,
+} from "../../../src/client/index.ts";
 import {
   acquireLock,
   acquireLocks,
@@ -12,6 +20,7 @@ import {
   tryLock,
   withLock,
 } from "../../../src/client/recipes/index.ts";
+import { type GuardedClient, guardedClient } from "../../../src/client/recipes/lease.ts";
 import { unless } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
@@ -21,8 +30,14 @@ interface Holder {
   readonly path: string;
   readonly shares: boolean;
   readonly fence: number;
-  /** As it was at the grant: only the lease's timer aborts it, and not a look at `lease.lost`. */
-  readonly lost: AbortSignal;
+  /** Only the lease's timer sets it. A look at `lease.lost` would ask the clock. */
+  readonly lost: { aborted: boolean };
+}
+
+interface Write {
+  readonly path: string;
+  readonly fence: number;
+  readonly zxid: number;
 }
 
 class Holders {
@@ -33,6 +48,7 @@ class Holders {
   readonly #stage: Stage;
   readonly #permits: number;
   readonly #holders = new Set<Holder>();
+  readonly #writes: Write[] = [];
   readonly #fences = new Map<string, number>();
 
   constructor(stage: Stage, permits = 1) {
@@ -41,9 +57,11 @@ class Holders {
   }
 
   /** @returns a function to call before the release */
-  add(zk: ZooKeeper, path: string, { fence, lost }: Lease, shares = false): () => void {
+  add(zk: ZooKeeper, path: string, { fence, lost, guard }: Lease, shares = false): () => void {
     const stage = this.#stage;
-    const holder = { path, shares, fence, lost };
+    const holder = { path, shares, fence, lost: { aborted: lost.aborted } };
+    lost.addEventListener("abort", () => (holder.lost.aborted = true));
+    if (this.#permits === 1 && !shares) this.#writeBlindly(guardedClient(zk, { ...guard, loss: () => null }), holder);
     const others = [...this.#holders].filter((it) => it.path === path && !it.lost.aborted && !(shares && it.shares));
     if (others.length >= this.#permits && !lost.aborted)
       stage.fail("NoTwoHolders", `${path} is granted with fence ${fence} beside ${others.map((it) => it.fence)}.`);
@@ -55,6 +73,20 @@ class Holders {
     stage.note("a grant");
     lost.addEventListener("abort", () => stage.note(lost.reason.message.replace(/.*: /, "lost: ")));
     return () => void this.#holders.delete(holder);
+  }
+
+  /** A holder that never learns of its loss or release writes now and later. Only the servers can stop it. */
+  #writeBlindly(zk: GuardedClient, { path, fence }: Holder): void {
+    const stage = this.#stage;
+    const written = ({ mzxid }: Stat): void => {
+      const isCrossed = (it: Write) => it.path === path && (it.fence - fence) * (it.zxid - mzxid) < 0;
+      if (this.#writes.some(isCrossed))
+        stage.fail("NoTwoHolders", `A former holder of ${path} writes after a later one.`);
+      this.#writes.push({ path, fence, zxid: mzxid });
+    };
+    const write = () => zk.setData(HOME, null).then(written, unless([ZooKeeperError], null));
+    void write();
+    stage.later(write);
   }
 
   /** Another client need not be waiting for this to be wrong. */

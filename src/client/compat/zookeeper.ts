@@ -96,9 +96,16 @@ class ZooKeeper extends CallbackZooKeeper {
 }
 
 // Older names of the package's class, and its constants as static properties.
-Object.assign(ZooKeeper, CONSTANTS, { ZK: ZooKeeper, Promise: ZooKeeper, ZooKeeper: CallbackZooKeeper });
+Object.assign(ZooKeeper, CONSTANTS, {
+  default: ZooKeeper,
+  ZK: ZooKeeper,
+  Promise: ZooKeeper,
+  ZooKeeper: CallbackZooKeeper,
+});
 
 export default ZooKeeper;
+/** What Node's `require` returns for this module. @internal */
+export { ZooKeeper as "module.exports" };
 
 function promised<T>(call: (callback: Callback) => number): Promise<T> {
   return new Promise((resolve, reject) => {

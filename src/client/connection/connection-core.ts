@@ -40,6 +40,7 @@ export interface ClientFunctions {
 
 const NO_PASSWORD = Buffer.alloc(16);
 const NO_SOCKET: ClientSocketId = 0;
+const PING_REPLY_BYTES = 20;
 const ISRO = Buffer.from("isro");
 
 const FAILURES: Readonly<Record<RequestFailure, number>> = {
@@ -63,6 +64,8 @@ export class ConnectionCore {
   readonly waits = new Set<Wait>();
   /** Number of sessions that have expired and were followed by another. */
   renewals = 0;
+  /** Grows with each new socket, and with everything that a server sends except the answer to a ping. */
+  progress = 0;
   /** Number of pending promises for a change of state. */
   #awaited = 0;
   readonly #options: ConnectionCoreOptions;
@@ -84,6 +87,8 @@ export class ConnectionCore {
   readonly #timers = new Timers((id, delayMs) =>
     this.#options.perform(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs }),
   );
+  /** The chart's timer for the present attempt to connect. */
+  #attempt = { id: "", limitMs: 0 };
   #lastHeardMs = 0;
   #turnAsked = false;
   /** Why the latest connection failed. */
@@ -207,11 +212,39 @@ export class ConnectionCore {
     this.#runner.send({ type: "SERVERS_CHANGED", servers: this.#servers.size, serverRemains });
   }
 
+  /** Closes the socket, so that the session goes on at the next server. */
+  leaveServer(reason: string): void {
+    const socket = this.#socket;
+    if (socket === NO_SOCKET) return;
+    this.#options.perform({ type: "socket.destroy", socket });
+    this.socketClosed(socket, reason);
+  }
+
+  /** Holds requests back so that an urgent one waits for about `promptMs`. @returns a function that ends this */
+  pace(promptMs: number): () => void {
+    const end = this.stream.window.limit(promptMs);
+    return () => {
+      end();
+      this.#flushLater();
+    };
+  }
+
   close(): void {
     this.#runner.send({ type: "CLOSE_REQUESTED" });
   }
 
   // ---- events from the network and the clock
+
+  nameResolved(socket: ClientSocketId, count: number): void {
+    if (socket !== this.#socket) return;
+    const before = this.#servers.size;
+    this.#servers.resolved(this.#connection.server, count);
+    const servers = this.#servers.size;
+    if (servers === before) return;
+    this.#runner.send({ type: "SERVERS_CHANGED", servers, serverRemains: true });
+    // This attempt too gets only its share of the session timeout.
+    this.#timer(this.#attempt.id, Math.ceil((this.#attempt.limitMs * before) / servers));
+  }
 
   socketConnected(socket: ClientSocketId): void {
     if (socket === this.#socket) this.#runner.send({ type: "SOCKET_CONNECTED" });
@@ -247,6 +280,8 @@ export class ConnectionCore {
 
   #received(socket: ClientSocketId, chunk: Buffer): void {
     this.#lastHeardMs = this.#options.environment.monotonicMs();
+    if (chunk.length !== PING_REPLY_BYTES || chunk.readInt32BE(4) !== Xid.ping) this.progress++;
+    if (this.stream.window.holdsBack) this.#flushLater();
     const decoder = this.#decoder;
     const reader = this.#reader;
     try {
@@ -410,6 +445,7 @@ export class ConnectionCore {
   #open(): void {
     const address = this.#servers.next();
     this.#socket = this.#nextSocket++;
+    this.progress++;
     this.#connection.server = formatAddress(address);
     this.#decoder = new FrameDecoder(this.#options.maxFrameBytes);
     this.#options.perform({ type: "socket.connect", socket: this.#socket, address });
@@ -460,6 +496,7 @@ export class ConnectionCore {
 
   #timer(id: string, delayMs: number | null): void {
     if (delayMs === null) return this.#timers.clear(id);
+    if (this.#runner.isTimerOf(id, "connectTimeout")) this.#attempt = { id, limitMs: delayMs };
     this.#timers.set(id, delayMs, () => {
       if (this.#runner.isTimerOf(id, "silence")) return this.#checkSilence(id, delayMs);
       if (this.#runner.isTimerOf(id, "connectTimeout")) this.#failed("no answer in time");

@@ -12,6 +12,7 @@ import { OpCode, opName, Xid } from "../../common/protocol/opcodes.ts";
 import { AuthPacket, SetWatches, SetWatches2 } from "../../common/protocol/records.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
 import { ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
+import type { ClientEnvironment } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientObserver, ConnectionInfo } from "../observer.ts";
 import { failedResults, multiResults, readReply, withChroot, withoutChroot } from "../replies.ts";
@@ -25,6 +26,7 @@ import {
 } from "../watches.ts";
 import { AT_ONCE, type Completions } from "./completions.ts";
 import { framesByXid, Request, RequestQueue } from "./request.ts";
+import { SendWindow } from "./send-window.ts";
 
 /** Requests are collected in slabs of this size, so that those of one turn are sent with one write. */
 const SLAB_BYTES = 64 * 1024;
@@ -48,7 +50,8 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.sync,
   OpCode.addWatch,
 ]);
-const isWrite = ({ op }: Request): boolean => !READS.has(op) && op !== OpCode.removeWatches;
+const isRead = ({ op, onlyChecks }: Request): boolean => onlyChecks || READS.has(op);
+const isWrite = (request: Request): boolean => !isRead(request) && request.op !== OpCode.removeWatches;
 
 /** Replies that change the client's phase. */
 export type ReplyFact = "AUTH_REFUSED" | "SESSION_CLOSED" | null;
@@ -75,6 +78,7 @@ interface Credentials {
 export interface RequestStreamOptions {
   readonly chroot: string;
   readonly connection: CurrentConnection;
+  readonly environment: Pick<ClientEnvironment, "monotonicMs">;
   readonly observer: ClientObserver | undefined;
   readonly renews?: boolean;
   readonly holdsRequests?: boolean;
@@ -85,6 +89,7 @@ export interface RequestStreamOptions {
 
 export class RequestStream {
   readonly watches = new WatchRegistry();
+  readonly window: SendWindow;
   readonly chroot: string;
   /** Largest zxid in a reply. A server that is behind it must not serve this client. */
   lastZxid = 0 as Zxid;
@@ -114,6 +119,7 @@ export class RequestStream {
 
   constructor(options: RequestStreamOptions) {
     this.chroot = options.chroot;
+    this.window = new SendWindow(() => options.environment.monotonicMs());
     this.#connection = options.connection;
     this.#observer = options.observer;
     this.#deliver = options.deliver;
@@ -220,7 +226,7 @@ export class RequestStream {
     for (const credentials of this.#credentials) this.#writeAuth(credentials);
     const ops = writeSetWatches(this.#writer, this.watches, this.lastZxid);
     this.#queue.prepend(ops.map((op) => this.#setWatches(op)));
-    return [this.take(), waiting].filter((bytes) => bytes.length > 0);
+    return [this.#written(), waiting].filter((bytes) => bytes.length > 0);
   }
 
   #setWatches(op: number): Request {
@@ -230,9 +236,12 @@ export class RequestStream {
     return request;
   }
 
-  /** Returns everything written since the last call, to be sent now. */
+  /** Returns what is to be sent now. What the window holds back counts as sent, like bytes in the socket's buffer. */
   take(): Buffer {
-    const bytes = this.#limited.length === 0 ? this.#written() : this.#withinLimits();
+    const urgent = this.#limited.find(({ limited }) => limited!.limit.isUrgent);
+    const bytes = this.window.pass(this.#limited.length === 0 ? this.#written() : this.#withinLimits(), urgent?.xid);
+    const overtaken = this.window.firstHeld;
+    if (urgent !== undefined && overtaken !== undefined) this.#queue.advance(urgent, overtaken);
     this.#batch++;
     return bytes;
   }
@@ -285,6 +294,7 @@ export class RequestStream {
     // in order.
     const value = err === ErrorCode.OK ? readReply(request, reader, this.chroot) : undefined;
     this.#queue.shift();
+    this.window.answered(xid);
     if (zxid > 0) this.lastZxid = zxid;
     if (request.watcher !== null) this.#watch(request, err);
     this.#observe(request, err, zxid);
@@ -357,6 +367,7 @@ export class RequestStream {
     const errorAt = (path: string | null) => (isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path));
     const unsent = framesByXid(this.#written());
     this.#limited = [];
+    this.window.clear();
     for (const request of this.#queue.takeAll()) {
       const frame = unsent.get(request.xid) ?? request.limited?.frame;
       this.#observe(request, code, -1);
@@ -382,7 +393,7 @@ export class RequestStream {
   #isKept(request: Request, code: number): boolean {
     const { limited } = request;
     if (limited?.limit.isOver) return false;
-    const repeats = limited?.limit.retry === true && READS.has(request.op) && limited.attempts < MOST_ATTEMPTS;
+    const repeats = limited?.limit.retry === true && isRead(request) && limited.attempts < MOST_ATTEMPTS;
     if (code === ErrorCode.SESSIONEXPIRED) return this.#renews && repeats;
     const waits = !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
     return code === ErrorCode.CONNECTIONLOSS && (repeats || waits);

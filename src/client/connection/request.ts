@@ -43,6 +43,8 @@ export class Request {
   batch = -1;
   /** For a multi: the path of each op. */
   paths: readonly string[] | null = null;
+  /** For a multi: whether it changes nothing, so that it can be repeated like a read. */
+  onlyChecks = false;
   limited: Limited | null = null;
   /** Called when a reply without an error arrives, before the next frame is read. */
   succeeded: (() => void) | null = null;
@@ -82,6 +84,13 @@ export class RequestQueue {
   /** Inserts requests before all others: setWatches must precede requests that waited for the connection. */
   prepend(requests: readonly Request[]): void {
     if (requests.length > 0) this.#items = [...requests, ...this.takeAll()];
+  }
+
+  /** Puts the request before the one with this xid, unless it is before it already. */
+  advance(request: Request, xid: number): void {
+    const from = this.#items.lastIndexOf(request);
+    const to = this.#items.findIndex((other) => other?.xid === xid);
+    if (to < from) this.#items.splice(to, 0, ...this.#items.splice(from, 1));
   }
 
   first(): Request | undefined {

@@ -7,6 +7,8 @@ import type { ConnectionCoreOptions } from "./connection-options.ts";
 export class ServerList {
   #servers: readonly ServerAddress[] = [];
   #next = 0;
+  /** By "host:port": how many servers the name stood for when it was last resolved. */
+  readonly #counts = new Map<string, number>();
   readonly #random: (() => number) | null;
 
   /** @param random shuffles the list; null keeps its order */
@@ -16,7 +18,11 @@ export class ServerList {
   }
 
   get size(): number {
-    return this.#servers.length;
+    return this.#servers.reduce((sum, address) => sum + (this.#counts.get(formatAddress(address)) ?? 1), 0);
+  }
+
+  resolved(server: string, count: number): void {
+    this.#counts.set(server, count);
   }
 
   /** The server whose turn it is; the next call returns the one after it. */

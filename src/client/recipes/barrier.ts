@@ -8,28 +8,27 @@ import { OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
 import { createWithParents, unless } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
+import type { GuardedClient } from "./lease.ts";
 import { uniqueId } from "./nodes.ts";
 import { type RecipeOptions, requireCount } from "./options.ts";
-import { briefly, callLimit, persistently, until, workLimit } from "./waiting.ts";
+import { briefly, callLimit, limitsOf, persistently, until, workLimit } from "./waiting.ts";
 
 /** Closes a barrier, so that clients that call `passBarrier` wait. It remains closed when this client ends. */
-export async function closeBarrier(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<void> {
-  const created = zk
-    .with({ ...options, retry: true })
-    .create(path, null, { acl: options.acl ?? OPEN_ACL, parents: true });
+export async function closeBarrier(zk: GuardedClient, path: string, options: RecipeOptions = {}): Promise<void> {
+  const created = zk.with(limitsOf(options)).create(path, null, { acl: options.acl ?? OPEN_ACL, parents: true });
   await created.catch(unless([NodeExists], null));
 }
 
-export async function openBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
+export async function openBarrier(zk: GuardedClient, path: string, options: WaitOptions = {}): Promise<void> {
   await zk
-    .with({ ...options, retry: true })
+    .with(limitsOf(options))
     .delete(path)
     .catch(unless([NoNode], null));
 }
 
 /** Resolves when the barrier has been open at some moment since the call; it may have been closed again. */
 export async function passBarrier(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<void> {
-  const limit = callLimit(zk, { ...options, linearizable: true });
+  const limit = callLimit(zk, options, { linearizable: true });
   const look = () => persistently(zk, path, limit, (operations) => operations.exists(path));
   const closed = await look();
   if (closed === null) return;

@@ -2,13 +2,15 @@
  * Nodes cached in memory and kept up to date across connections and sessions, like Curator's CuratorCache. Requires
  * servers of ZooKeeper 3.6 or later.
  */
+
+import { FUNCTION, requireOptions, SIGNAL } from "../arguments.ts";
 import { AsyncQueue, type Loop } from "../async-queue.ts";
 import { ClientClosed, InvalidValue, NoAuth, NoNode } from "../errors.ts";
 import { awaitedBy, type Limit, type WaitOptions } from "../limit.ts";
 import { childPath, parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
 import { unless } from "../trees.ts";
-import { decode, type Format, type FormatOption, type NodeValue, type ValueOf } from "../values.ts";
+import { decode, FORMAT, type Format, type FormatOption, type NodeValue, type ValueOf } from "../values.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { FollowOptions } from "./options.ts";
 import { Changes, callLimit, follow, persistently, workLimit } from "./waiting.ts";
@@ -30,8 +32,10 @@ export interface FollowNodeOptions<F extends Format> extends FollowOptions, Form
 export function followNode<const F extends Format = "text">(
   zk: ZooKeeper,
   path: string,
-  { signal, as, onInvalid }: FollowNodeOptions<F> = {},
+  options: FollowNodeOptions<F> = {},
 ): Loop<(DataResult & NodeValue<ValueOf<F>>) | null> {
+  requireOptions(options, { signal: SIGNAL, as: FORMAT, onInvalid: FUNCTION });
+  const { signal, as, onInvalid } = options;
   let seen: DataResult | null | undefined;
   return follow(zk, path, { signal }, async (operations, _, limit) => {
     const node = await operations.getData(path).catch(unless([NoNode], null));

@@ -1,22 +1,22 @@
-/** Asks the ensemble whether the session lives. All contenders of a client share the questions. */
-import { NoAuth } from "../errors.ts";
-import { ANY_VERSION } from "../operations.ts";
-import { unless } from "../trees.ts";
-import type { Operations, ZooKeeper } from "../zookeeper.ts";
-import { persistently, workLimit } from "./waiting.ts";
+import { Limit } from "../limit.ts";
+import { catchUp } from "../limited-operations.ts";
+import type { ZooKeeper } from "../zookeeper.ts";
+import { persistently } from "./waiting.ts";
 
 interface Question {
   readonly sentMs: number;
   readonly answered: Promise<number>;
   /** The connection that has answered it. */
   generation: number | null;
+  /** How long the latest question has taken that needed no other connection. */
+  usualMs: number;
 }
 
 const latest = new WeakMap<ZooKeeper, Question>();
 
 /**
  * The question is a txn that changes nothing, because only that needs a quorum. A follower of Apache ZooKeeper answers
- * pings without its leader, and a deposed leader answers `sync`. A refusal is a txn too.
+ * pings without its leader, and a deposed leader answers `sync`.
  * @returns when the answered question was sent, on the client's monotonic clock
  */
 export function confirmSession(zk: ZooKeeper): Promise<number> {
@@ -25,10 +25,12 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
   const isRecent = last !== undefined && sentMs - last.sentMs < zk.sessionTimeoutMs / 10;
   if (last?.generation === null || (isRecent && zk.core.serves && last.generation === zk.generation))
     return last.answered;
-  const ask = (operations: Operations) => operations.check("/", ANY_VERSION).catch(unless([NoAuth], null));
-  const answered = persistently(zk, "/", workLimit(zk), ask).then(
+  const limit = new Limit(zk, { retry: true, isUrgent: true }, null);
+  const connection = zk.core.serves ? zk.generation : null;
+  const answered = persistently(zk, "/", limit, catchUp).then(
     () => {
       question.generation = zk.generation;
+      if (zk.generation === connection) question.usualMs = zk.core.environment.monotonicMs() - sentMs;
       return sentMs;
     },
     (error: unknown) => {
@@ -36,7 +38,35 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
       throw error;
     },
   );
-  const question: Question = { sentMs, answered, generation: null };
+  const question: Question = { sentMs, answered, generation: null, usualMs: last?.usualMs ?? 0 };
   latest.set(zk, question);
   return answered;
+}
+
+/** The unit of a holder's patience: T/20. A renewal has eight of them before the lease ends. */
+const stepMs = (zk: ZooKeeper): number => Math.ceil(zk.sessionTimeoutMs / 20);
+const PATIENCE_STEPS = 3;
+
+/** Keeps the client's own requests out of the way of its questions. @returns a function that ends this */
+export function paceRequests(zk: ZooKeeper): () => void {
+  return zk.core.pace(stepMs(zk));
+}
+
+/**
+ * While a holder waits for a renewal, its client leaves each server that is silent for 3T/20 longer than usual. By
+ * itself it would stay for 2T/3, which no lease lasts. Steps are counted, so that a pause of this process is only one.
+ * @returns a function that ends this
+ */
+export function leaveSilentServers(zk: ZooKeeper): () => void {
+  const { core } = zk;
+  const patience = PATIENCE_STEPS + Math.floor((latest.get(zk)?.usualMs ?? 0) / stepMs(zk));
+  let [seen, steps] = [core.progress, 0];
+  const look = (): void => {
+    stop = zk.after(stepMs(zk), look);
+    steps = core.progress === seen ? steps + 1 : 0;
+    seen = core.progress;
+    if (steps >= patience) core.leaveServer("no answer in time to renew a lease");
+  };
+  let stop = zk.after(stepMs(zk), look);
+  return () => stop();
 }

@@ -8,38 +8,21 @@ import {
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { assert, unreachable } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
+import { requireType, TEXT } from "../arguments.ts";
 import { LeaseLost, NoNode, ZooKeeperError } from "../errors.ts";
 import { type Limit, onAbort } from "../limit.ts";
-import { under } from "../limited-operations.ts";
+import { catchUp, under } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
 import { childPath, nameOf } from "../paths.ts";
 import { withChroot } from "../replies.ts";
 import { createWithParents, type NewNode, unless } from "../trees.ts";
 import type { WatchedEvent } from "../watches.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { confirmSession } from "./confirmation.ts";
+import { confirmSession, leaveSilentServers, paceRequests } from "./confirmation.ts";
+import { guardedClient, keptCurrent, type Lease } from "./lease.ts";
 import { uniqueId } from "./nodes.ts";
 import { awaitTurn, type QueueRules } from "./turn.ts";
 import { briefly, isTransient, persistently, workLimit } from "./waiting.ts";
-
-/** A lock, a permit or a leadership. */
-export interface Lease extends AsyncDisposable {
-  /** Increases with each holder, so that a store can refuse the writes of an earlier one that was frozen. */
-  readonly fence: Zxid;
-  /**
-   * Aborted with LeaseLost, by the client's own clock, before the servers can expire the session and let another hold:
-   * at most 3/5 of the session timeout after the last sign of a quorum. Also when the node is deleted or the client
-   * ends, but not by a release. What is lost never comes back, and needs no release.
-   */
-  readonly lost: AbortSignal;
-  /** "suspended": there is no connection, but the lease has not run out. */
-  readonly state: "holding" | "suspended" | "lost" | "released";
-  /**
-   * Resolves when the node is deleted; without a connection at once, and after a second at the latest. The deletion
-   * then goes on in the background.
-   */
-  release(): Promise<void>;
-}
 
 /** @internal */
 export interface Contest extends QueueRules {
@@ -64,6 +47,7 @@ export class Taken extends Error {}
 
 /** Resolves when the client holds. After a rejection, the contender's nodes are removed in the background. @internal */
 export async function contend(zk: ZooKeeper, contest: Contest, call: Limit): Promise<Lease> {
+  requireType("path", contest.path, TEXT);
   call.check(contest.path);
   const contender = new Contender(zk, contest, call);
   try {
@@ -90,6 +74,7 @@ class Contender {
   readonly #lost = new AbortController();
   readonly #unsubscribe: (() => void)[];
   #work: Limit | null = null;
+  #endPacing: (() => void) | null = null;
   #refusal: unknown;
   /** The paths from the answer to the last create, until their removal begins. */
   #nodes: readonly string[] = [];
@@ -119,20 +104,21 @@ class Contender {
 
   lease(): Lease {
     const release = () => briefly(this.#zk, this.release());
-    const lost = (): AbortSignal => {
-      // After a long computation or a freeze, the holder may ask before the timer has fired.
-      for (const [id, { dueMs }] of this.#timers)
-        if (this.#chart.isTimerOf(id, "lease") && dueMs <= this.#nowMs()) this.#fire(id);
-      return this.#lost.signal;
-    };
     const chart = this.#chart;
+    const lost = keptCurrent(this.#lost.signal, () => {
+      for (const [id, { dueMs }] of this.#timers)
+        if (chart.isTimerOf(id, "lease") && dueMs <= this.#nowMs()) this.#fire(id);
+    });
+    const loss = (): LeaseLost | null =>
+      lost.reason ?? (chart.matches("held") ? null : new LeaseLost(this.#contest.path, "it was released"));
+    const guard = { nodes: this.#nodes, loss };
     return {
+      zk: guardedClient(this.#zk, guard),
+      guard,
       fence: this.#fence,
-      get lost() {
-        return lost();
-      },
+      lost,
       get state() {
-        if (lost().aborted) return "lost";
+        if (lost.aborted) return "lost";
         if (!chart.matches("held")) return "released";
         return chart.matches("held.holding") ? "holding" : "suspended";
       },
@@ -151,12 +137,15 @@ class Contender {
       case "node.create":
         return this.#begin((limit) => this.#create(limit), this.#call);
       case "nodes.remove":
+        this.#pace(false);
         return this.#begin((limit) => this.#remove(limit));
       case "turn.await":
         return this.#begin((limit) => this.#awaitTurn(limit));
       case "lease.confirm":
+        this.#pace(true);
         return this.#begin((limit) => this.#confirm(limit));
       case "work.stop":
+        this.#pace(false);
         return this.#stopWork();
       case "caller.grant":
         return this.granted.resolve();
@@ -180,6 +169,11 @@ class Contender {
       this.#chart.send(event);
     };
     work(limit).then(report, (error: unknown) => report({ type: "REFUSED" }, error));
+  }
+
+  #pace(isNeeded: boolean): void {
+    this.#endPacing?.();
+    this.#endPacing = isNeeded ? paceRequests(this.#zk) : null;
   }
 
   #stopWork(): void {
@@ -221,7 +215,7 @@ class Contender {
     if (known.length > 0 && (await under(zk, limit).multi(known).catch(isDeleted))) return { type: "NODES_REMOVED" };
     await persistently(zk, path, limit, async (operations) => {
       // The create may have gone to another server than the one that is read now.
-      await operations.sync(path);
+      await catchUp(operations);
       const names = await operations.getChildren(path).catch(unless([NoNode], []));
       for (const name of names.filter((one) => one.startsWith(this.#prefix)))
         await operations.delete(childPath(path, name)).catch(unless([NoNode], null));
@@ -239,7 +233,8 @@ class Contender {
 
   async #confirm(limit: Limit): Promise<ContenderEvent> {
     const [zk, { path }] = [this.#zk, this.#contest];
-    const sentMs = await limit.race(confirmSession(zk), path);
+    const stay = this.#chart.matches("held") ? leaveSilentServers(zk) : null;
+    const sentMs = await limit.race(confirmSession(zk), path).finally(stay);
     const { watches } = zk.core.stream;
     const unwatched = this.#nodes.filter((node) => !watches.has(withChroot(node, zk.chroot), ["data"], this.#watcher));
     const seen = await persistently(zk, path, limit, (operations) =>

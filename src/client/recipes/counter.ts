@@ -3,12 +3,14 @@
  * SharedCount.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
+import { ACL, oneOf, requireOptions, requireType, WHOLE } from "../arguments.ts";
 import { NoNode } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
 import { unless } from "../trees.ts";
-import type { ZooKeeper } from "../zookeeper.ts";
+import type { GuardedClient } from "./lease.ts";
 import type { ReadOptions } from "./options.ts";
+import { limitsOf } from "./waiting.ts";
 
 export interface CounterOptions {
   /** Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and SharedCount. */
@@ -19,12 +21,14 @@ export interface CounterOptions {
 
 /** Every change is applied exactly once, or not at all if it rejects; after an error with `outcomeUnknown`, either. */
 export class Counter {
-  readonly #zk: ZooKeeper;
+  readonly #zk: GuardedClient;
   readonly #path: string;
   readonly #bytes: 4 | 8;
   readonly #acl: readonly Acl[];
 
-  constructor(zk: ZooKeeper, path: string, { bytes = 8, acl = OPEN_ACL }: CounterOptions = {}) {
+  constructor(zk: GuardedClient, path: string, options: CounterOptions = {}) {
+    requireOptions(options, { bytes: oneOf(4, 8), acl: ACL });
+    const { bytes = 8, acl = OPEN_ACL } = options;
     this.#zk = zk;
     this.#path = path;
     this.#bytes = bytes;
@@ -34,7 +38,7 @@ export class Counter {
   /** 0 before the first change. */
   async get(options: ReadOptions = {}): Promise<number> {
     const node = await this.#zk
-      .with({ ...options, retry: true })
+      .with(limitsOf(options))
       .getData(this.#path)
       .catch(unless([NoNode], null));
     return this.#decode(node?.data);
@@ -42,6 +46,7 @@ export class Counter {
 
   /** @returns the new value */
   add(amount: number, options: WaitOptions = {}): Promise<number> {
+    requireType("amount", amount, WHOLE);
     return this.update((value) => value + amount, options);
   }
 
@@ -51,7 +56,7 @@ export class Counter {
    */
   async update(change: (value: number) => number, options: WaitOptions = {}): Promise<number> {
     const next = (data: Buffer | undefined) => this.#encode(change(this.#decode(data)));
-    const operations = this.#zk.with({ ...options, retry: true });
+    const operations = this.#zk.with(limitsOf(options));
     return this.#decode(await operations.update(this.#path, next, { as: "bytes", acl: this.#acl }));
   }
 

@@ -1,11 +1,14 @@
 /** Leader election among clients: the candidate that has waited longest leads. */
+
+import { oneOf } from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
-import { BadArguments, NoNode } from "../errors.ts";
+import { NoNode } from "../errors.ts";
 import type { Data } from "../operations.ts";
 import { childPath } from "../paths.ts";
 import { unless } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
-import { contend, type Lease } from "./contender.ts";
+import { contend } from "./contender.ts";
+import type { Lease } from "./lease.ts";
 import { inOrder } from "./nodes.ts";
 import { type FollowOptions, limitedData, type ReadOptions, type RecipeOptions } from "./options.ts";
 import { isContender } from "./turn.ts";
@@ -38,11 +41,10 @@ export async function lead(
   identity: Data,
   options: CandidateOptions = {},
 ): Promise<Leadership> {
+  const call = callLimit(zk, options, {}, { peers: oneOf(...Object.keys(NAMES)) });
   const { peers = "LeaderLatch", acl } = options;
-  if (!Object.hasOwn(NAMES, peers) || "selector" in options)
-    throw new BadArguments(path, `The option peers is one of ${Object.keys(NAMES).join(", ")}`);
   const contest = { path, names: [NAMES[peers]], data: limitedData(path, identity), acl } as const;
-  const lease = await contend(zk, contest, callLimit(zk, options));
+  const lease = await contend(zk, contest, call);
   return Object.assign(lease, { resign: lease.release });
 }
 

@@ -1,6 +1,7 @@
 /** Groups of clients that are alive, like Curator's GroupMember. Members that this client may not read are left out. */
 import type { Loop } from "../async-queue.ts";
 import { BadArguments, NoAuth, NoNode } from "../errors.ts";
+import { catchUp } from "../limited-operations.ts";
 import type { Data } from "../operations.ts";
 import { childPath, nameOf, parentOf } from "../paths.ts";
 import { unless } from "../trees.ts";
@@ -27,9 +28,9 @@ export async function joinGroup(
 
 /** A member that has crashed is listed until its session has expired. */
 export async function groupMembers(zk: ZooKeeper, path: string, options: ReadOptions = {}): Promise<Members> {
-  const limit = callLimit(zk, { ...options, linearizable: false });
+  const limit = callLimit(zk, options, { linearizable: false });
   return persistently(zk, path, limit, async (operations) => {
-    if (options.linearizable) await operations.sync(path);
+    if (options.linearizable) await catchUp(operations);
     return read(operations, path, await namesIn(operations, path));
   });
 }

@@ -2,7 +2,6 @@
 export type { WaitOptions } from "../limit.ts";
 export { type BarrierMembership, closeBarrier, enterBarrier, openBarrier, passBarrier } from "./barrier.ts";
 export { type FollowNodeOptions, followNode, TreeCache, type TreeChange } from "./cache.ts";
-export type { Lease } from "./contender.ts";
 export { Counter, type CounterOptions } from "./counter.ts";
 export {
   findServices,
@@ -14,6 +13,7 @@ export {
 export { type CandidateOptions, currentLeader, followLeader, type Leadership, lead } from "./election.ts";
 export { followGroup, groupMembers, joinGroup, type Members } from "./group.ts";
 export { type KeptNode, keepNode } from "./kept-node.ts";
+export type { GuardedClient, GuardedOperations, Lease } from "./lease.ts";
 export {
   acquireLock,
   acquireLocks,

@@ -3,6 +3,7 @@ import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { BadVersion, NodeExists, NoNode, OperationTimeout } from "../errors.ts";
 import { Limit } from "../limit.ts";
+import { catchUp } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
 import { createWithParents, unless } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
@@ -122,7 +123,7 @@ class Keeper {
     if (this.#sessions.size === 0) return;
     await persistently(this.#zk, this.#path, workLimit(this.#zk), async (operations) => {
       // A create without an answer may have gone to another server.
-      await operations.sync(this.#path);
+      await catchUp(operations);
       const stat = await operations.exists(this.#path);
       if (stat !== null && this.#sessions.has(stat.ephemeralOwner)) await this.#delete(operations);
     });

@@ -3,11 +3,14 @@
  * Curator's InterProcessMutex and InterProcessReadWriteLock and kazoo's Lock, ReadLock and WriteLock. Each of those
  * libraries orders only names of its own, so a contender has two nodes, one named for each.
  */
+
+import { FUNCTION, requireType, TEXTS } from "../arguments.ts";
 import { LeaseLost } from "../errors.ts";
 import { Limit } from "../limit.ts";
 import { unless } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { type Contest, contend, type Lease, Taken } from "./contender.ts";
+import { type Contest, contend, Taken } from "./contender.ts";
+import { type GuardedClient, guardedClient, keptCurrent, type Lease } from "./lease.ts";
 import type { RecipeOptions } from "./options.ts";
 import { briefly, callLimit } from "./waiting.ts";
 
@@ -40,7 +43,11 @@ export function tryLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}
 }
 
 /**
- * Holds the lock while `work` runs, which should stop when `lease.lost` is aborted.
+ * Holds the lock while `work` runs, which writes through the lease's `zk`, and should stop when `lost` is aborted.
+ *
+ * ```ts
+ * await withLock(zk, "/locks/stock", ({ zk }) => zk.set("/stock", "7"));
+ * ```
  * @param options `signal` and `timeoutMs` limit only the wait for the lock
  * @throws LeaseLost if the lock was lost before `work` ended, whatever its result
  */
@@ -50,6 +57,7 @@ export async function withLock<T>(
   work: (lease: Lease) => T | Promise<T>,
   options: RecipeOptions = {},
 ): Promise<T> {
+  requireType("work", work, FUNCTION);
   const lease = await acquireLock(zk, path, options);
   try {
     const result = await work(lease);
@@ -75,6 +83,8 @@ export function acquireWriteLock(zk: ZooKeeper, path: string, options: RecipeOpt
 }
 
 export interface Leases extends AsyncDisposable {
+  /** As `Lease.zk`, under all of the locks. */
+  readonly zk: GuardedClient;
   /** By path. */
   readonly leases: ReadonlyMap<string, Lease>;
   /** Aborted when one of them is lost. The others are held until `release`. */
@@ -91,6 +101,7 @@ export async function acquireLocks(
   paths: readonly string[],
   options: RecipeOptions = {},
 ): Promise<Leases> {
+  requireType("paths", paths, TEXTS);
   const call = callLimit(zk, options);
   for (;;) {
     const leases = new Map<string, Lease>();
@@ -99,25 +110,20 @@ export async function acquireLocks(
     const release = async (): Promise<void> => {
       await Promise.all([...leases.values()].map((lease) => lease.release()));
     };
-    const lost = (): AbortSignal => {
+    const lost = keptCurrent(anyLost.signal, () => {
       for (const lease of leases.values()) if (lease.lost.aborted) anyLost.abort(lease.lost.reason);
-      return anyLost.signal;
-    };
+    });
     try {
       for (const path of [...new Set(paths)].sort()) {
         const lease = await contend(zk, { ...MUTEX, path, acl: options.acl }, limit);
         leases.set(path, lease);
         lease.lost.addEventListener("abort", () => anyLost.abort(lease.lost.reason));
-        lost().throwIfAborted();
+        lost.throwIfAborted();
       }
-      return {
-        leases,
-        get lost() {
-          return lost();
-        },
-        release,
-        [Symbol.asyncDispose]: release,
-      };
+      const guards = [...leases.values()].map(({ guard }) => guard);
+      const loss = () => guards.map((guard) => guard.loss()).find(Boolean) ?? null;
+      const guarded = guardedClient(zk, { nodes: guards.flatMap(({ nodes }) => nodes), loss });
+      return { zk: guarded, leases, lost, release, [Symbol.asyncDispose]: release };
     } catch (error) {
       await briefly(zk, release(), call).catch(() => {});
       if (!(error instanceof LeaseLost) || error !== anyLost.signal.reason) throw error;

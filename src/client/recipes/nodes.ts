@@ -9,7 +9,7 @@ import { callLimit, persistently } from "./waiting.ts";
 /** Creates a persistent node and its ancestors, as far as they are missing. */
 export async function ensurePath(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<void> {
   const { acl = OPEN_ACL } = options;
-  const limit = callLimit(zk, { ...options, linearizable: true });
+  const limit = callLimit(zk, options, { linearizable: true });
   await persistently(zk, path, limit, async (operations) => {
     if (await isThere(operations, path)) return;
     await operations.create(path, null, { acl, parents: true }).catch(unless([NodeExists], null));

@@ -389,6 +389,21 @@ test("an item whose removal is under way when the consumer gives up is put back"
   expect(String(await dequeue(zk, "/q"))).toBe("a");
 });
 
+test.for(["abort, close", "close, abort", "close"])("an orderly end (%s) loses no item", async (order, t) => {
+  const ensemble = await TestEnsemble.for(t);
+  const zk = ensemble.connect();
+  await enqueue(zk, "/q", "a");
+  ensemble.slowDisk(1, "1 s");
+  const stop = new AbortController();
+  const taken = dequeue(zk, "/q", { signal: stop.signal }).then(String, () => null);
+  await ensemble.advance("100 ms");
+  if (order.startsWith("close")) void zk.close();
+  if (order.includes("abort")) stop.abort();
+  const item = await taken;
+  await zk.close();
+  expect([item, ...Object.values(await ensemble.tree("/q"))].filter(Boolean)).toEqual(["a"]);
+});
+
 test("work continues in a new session when the old one has expired", async (t) => {
   const ensemble = await ensembleOf(t);
   const seen: bigint[] = [];

@@ -2,7 +2,8 @@
 import { Limit } from "../limit.ts";
 import { childPath } from "../paths.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
-import { contend, type Lease } from "./contender.ts";
+import { contend } from "./contender.ts";
+import type { Lease } from "./lease.ts";
 import { type RecipeOptions, requireCount } from "./options.ts";
 import { briefly, callLimit } from "./waiting.ts";
 

@@ -1,6 +1,15 @@
 /** How recipes wait: for a connection, for a change, and for their own cleaning up. */
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
+import {
+  ACL,
+  type ArgumentType,
+  FLAG,
+  type OptionTypes,
+  requireOptions,
+  requireType,
+  WAIT_OPTIONS,
+} from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
 import { ClientClosed, OperationTimeout, ZooKeeperError } from "../errors.ts";
 import { subscribe, type WatchOptions } from "../events.ts";
@@ -20,9 +29,21 @@ const TRANSIENT: readonly number[] = [
   ErrorCode.THROTTLEDOP,
 ];
 
-/** The limit of a call by the application. Its requests wait for a connection, and it goes on in a new session. */
-export function callLimit(zk: ZooKeeper, options: Limits): Limit {
-  return new Limit(zk, { ...options, retry: true, anySession: true });
+/** All recipes accept all of these, so that an application can pass the same options to each. */
+const OPTIONS: OptionTypes = { ...WAIT_OPTIONS, linearizable: FLAG, acl: ACL };
+const CLIENT: ArgumentType = ["a client from connect (the zk of a lease is none)", (it) => "core" in Object(it)];
+
+/** The limits among the options of a recipe. Its requests wait for a connection. @throws TypeError */
+export function limitsOf(options: Limits, others: OptionTypes = {}): Limits {
+  requireOptions(options, { ...OPTIONS, ...others });
+  const { signal, timeoutMs, linearizable } = options;
+  return { signal, timeoutMs, linearizable, retry: true };
+}
+
+/** The limit of a call by the application, which goes on in a new session. @throws TypeError */
+export function callLimit(zk: ZooKeeper, options: Limits, fixed: Limits = {}, others: OptionTypes = {}): Limit {
+  requireType("zk", zk, CLIENT);
+  return new Limit(zk, { ...limitsOf(options, others), ...fixed, anySession: true });
 }
 
 /** The limit of work that ends only if it is cancelled, or with the call that it is part of. */
