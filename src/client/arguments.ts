@@ -1,5 +1,4 @@
 /** Checks of the types of arguments, which JavaScript does not make. Each throws a TypeError that names the argument. */
-import { inspect } from "node:util";
 
 /** What an argument is, in words, and the test for it. */
 export type ArgumentType = readonly [what: string, accepts: (value: unknown) => boolean];
@@ -38,7 +37,13 @@ export const LIMITS: OptionTypes = { ...WAIT_OPTIONS, retry: FLAG, linearizable:
 
 export function requireType(name: string, value: unknown, type: ArgumentType): void {
   if (type[1](value)) return;
-  throw new TypeError(`${name} is ${type[0]}, not ${inspect(value, { depth: 0, maxStringLength: 40 })}`);
+  throw new TypeError(`${name} is ${type[0]}, not ${described(value)}`);
+}
+
+/** Text and objects are not shown, because they may hold a password. */
+function described(value: unknown): string {
+  if (isObject(value)) return Array.isArray(value) ? "this array" : "this object";
+  return ["string", "function", "bigint"].includes(typeof value) ? `this ${typeof value}` : String(value);
 }
 
 const OPTIONS: ArgumentType = [
