@@ -1,12 +1,14 @@
 /**
  * Barriers: clients that wait for each other. Compatible with Curator's DistributedBarrier and
- * DistributedDoubleBarrier.
+ * DistributedDoubleBarrier, and with kazoo's DoubleBarrier.
  */
 import { BadVersion, NoAuth, NodeExists, NoNode } from "../errors.ts";
+import { subscribe } from "../events.ts";
 import type { Limit, WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
 import { createWithParents, unless } from "../trees.ts";
+import type { WatchedEvent } from "../watches.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { GuardedClient } from "./lease.ts";
 import { uniqueId } from "./nodes.ts";
@@ -44,6 +46,7 @@ export interface BarrierMembership {
 const READY = "ready";
 /** Curator and kazoo name members by a UUID. */
 const MEMBER = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/;
+const isOfKazoo = (member: string): boolean => !member.includes("-");
 
 /**
  * Resolves when `members` clients have entered, so that they start together; `leave` lets them finish together. Clients
@@ -58,11 +61,20 @@ export async function enterBarrier(
   requireCount(path, "members", members);
   const call = callLimit(zk, options);
   const member = new Member(zk, path);
+  call.check(path);
+  // If the watch is refused, so is that of `until`.
+  const unsubscribe = subscribe(zk, path, {
+    recursive: true,
+    watcher: (event) => member.hear(event),
+    failed: () => {},
+  });
   try {
     await until(zk, path, call, () => persistently(zk, path, call, (zk) => member.enters(zk, members, options)));
   } catch (error) {
     await briefly(zk, member.remove(), call).catch(() => {});
     throw error;
+  } finally {
+    unsubscribe();
   }
   return { leave: async (waiting = {}) => member.leave(callLimit(zk, waiting)) };
 }
@@ -73,7 +85,9 @@ class Member {
   readonly #own: string;
   readonly #ready: string;
   #mayExist = false;
-  /** Zxid of the node `ready` that has let this member in. */
+  /** Curator and kazoo delete `ready` while members are inside, so a slow one may see only the event of its creation. */
+  #heard: "nothing" | "own node" | "ready" = "nothing";
+  /** Zxid of the node `ready` that has let this member in; if that was gone, of the moment of entering. */
   #round = 0;
 
   constructor(zk: ZooKeeper, path: string) {
@@ -83,18 +97,25 @@ class Member {
     this.#ready = childPath(path, READY);
   }
 
+  hear({ type, path }: WatchedEvent): void {
+    if (type === "NodeCreated" && path === this.#own) this.#heard = "own node";
+    if (type === "NodeCreated" && path === this.#ready && this.#heard === "own node") this.#heard = "ready";
+  }
+
   async enters(zk: Operations, members: number, { acl = OPEN_ACL }: RecipeOptions): Promise<true | undefined> {
     for (;;) {
+      const wasReady = this.#heard === "ready";
       const [own, { ready, inside }] = await Promise.all([zk.exists(this.#own), this.#look(zk)]);
       if (own === null) {
         // The members of an earlier round have all crashed, or given up.
         if (ready !== null && inside.length === 0) await this.#endRound(zk, ready.czxid);
         this.#mayExist = true;
+        this.#heard = "nothing";
         const node = { path: this.#own, data: null, options: { acl, ephemeral: true } };
         await createWithParents(zk, [node], { acl }).catch(unless([NodeExists], null));
       } else if (own.ephemeralOwner !== this.#zk.sessionId) await zk.delete(this.#own).catch(unless([NoNode], null));
-      else if (ready !== null) {
-        this.#round = ready.czxid;
+      else if (ready !== null || wasReady) {
+        this.#round = ready?.czxid ?? this.#zk.lastZxid;
         return true;
       } else if (inside.length < members) return undefined;
       else await zk.create(this.#ready, null, { acl }).catch(unless([NodeExists, NoNode], null));
@@ -106,8 +127,15 @@ class Member {
     await call.race(this.remove(), path);
     const haveLeft = async (operations: Operations) => {
       const { ready, inside } = await this.#look(operations);
-      // Whoever finds the barrier empty removes `ready`; the members after that belong to the next round.
-      if (ready?.czxid !== this.#round) return true;
+      // Once `ready` is gone, the members that are younger than it count for the next round.
+      if (ready?.czxid !== this.#round) {
+        const stats = await Promise.all(
+          inside.map((name) => operations.exists(childPath(path, name)).catch(unless([NoAuth], null))),
+        );
+        return stats.every((stat) => stat === null || stat.czxid > this.#round) || undefined;
+      }
+      // kazoo would wait for `ready` as for a member.
+      if (inside.some(isOfKazoo)) await operations.delete(this.#ready).catch(unless([NoNode], null));
       if (inside.length === 0) await this.#endRound(operations, this.#round);
       // The change that this has caused leads to another look.
       return undefined;

@@ -1,0 +1,50 @@
+"""kazoo's part of contention.test.ts. For each line "ROLE PATH ROUNDS" it starts a member."""
+import sys
+from threading import Thread
+
+from kazoo.client import KazooClient
+
+client = KazooClient(sys.argv[1], timeout=30)
+client.start()
+LOCKS = {"lock": client.Lock, "read": client.ReadLock, "write": client.WriteLock}
+
+
+class Announcing:
+    """kazoo watches `ready` only after it has created its node, and hangs if a round passes in between. So it arrives after that."""
+
+    def __init__(self, announce):
+        self.announce = announce
+
+    def __getattr__(self, name):
+        if name == "get_children":
+            self.announce()
+        return getattr(client, name)
+
+
+def member(role, path, rounds):
+    def log(entry):
+        client.create(f"{path}-log/{entry} ", sequence=True)
+
+    def work():
+        log(f"begin {role}")
+        log(f"end {role}")
+
+    for number in range(int(rounds)):
+        if role == "kazoo":
+            client.Election(path).run(work)
+        elif role == "barrier":
+            barrier = client.DoubleBarrier(f"{path}/{number}", 4)
+            barrier.client = Announcing(lambda: log(f"arrive {number}"))
+            barrier.enter()
+            barrier.client = client
+            log(f"enter {number}")
+            barrier.leave()
+        else:
+            with LOCKS[role](path):
+                work()
+    print("finished", flush=True)
+
+
+print("ready", flush=True)
+for line in sys.stdin:
+    Thread(target=member, args=line.split()).start()
