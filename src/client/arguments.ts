@@ -15,6 +15,10 @@ export const TEXTS: ArgumentType = ["an array of strings", listOf(isText)];
 export const FLAG: ArgumentType = ["true or false", (it) => typeof it === "boolean"];
 export const WHOLE: ArgumentType = ["a whole number", Number.isInteger];
 export const VERSION: ArgumentType = ["a whole number of 32 bits", (it) => typeof it === "number" && (it | 0) === it];
+export const MILLISECONDS: ArgumentType = [
+  "a number of milliseconds",
+  (it) => typeof it === "number" && !Number.isNaN(it),
+];
 export const FUNCTION: ArgumentType = ["a function", (it) => typeof it === "function"];
 export const OBJECT: ArgumentType = ["an object", isObject];
 export const OBJECTS: ArgumentType = ["an array of objects", listOf(isObject)];
@@ -31,13 +35,13 @@ export const oneOf = (...values: readonly unknown[]): ArgumentType => [
 
 export const WAIT_OPTIONS: OptionTypes = {
   signal: SIGNAL,
-  timeoutMs: ["a number of milliseconds", (it) => typeof it === "number" && !Number.isNaN(it)],
+  timeoutMs: MILLISECONDS,
 };
 export const LIMITS: OptionTypes = { ...WAIT_OPTIONS, retry: FLAG, linearizable: FLAG };
 
 export function requireType(name: string, value: unknown, type: ArgumentType): void {
   if (type[1](value)) return;
-  throw new TypeError(`${name} is ${type[0]}, not ${described(value)}`);
+  throw new TypeError(`${name} must be ${type[0]}, not ${described(value)}`);
 }
 
 /** Text and objects are not shown, because they may hold a password. */

@@ -1,6 +1,16 @@
 /** Opens a session. */
 import type { Reporter } from "../common/io/environment.ts";
-import { type ArgumentType, FLAG, FUNCTION, OBJECT, requireOptions, requireType, TEXT, WHOLE } from "./arguments.ts";
+import {
+  type ArgumentType,
+  FLAG,
+  FUNCTION,
+  MILLISECONDS,
+  OBJECT,
+  requireOptions,
+  requireType,
+  TEXT,
+  WHOLE,
+} from "./arguments.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import { ConnectionCore } from "./connection/connection-core.ts";
 import type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
@@ -82,10 +92,12 @@ export function connect(connectString: string, options: ClientOptions = {}): Zoo
   if ("timeoutMs" in Object(options))
     throw new TypeError("connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })");
   requireOptions(options, OPTIONS);
+  for (const name of ["firstMs", "longestMs"] as const)
+    requireType(`backoff.${name}`, (options.backoff ?? DEFAULT_BACKOFF)[name], MILLISECONDS);
   const { sessionTimeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31)
     throw new BadArguments(null, `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`);
-  if (options.tls != null && "pfx" in options.tls && options.tls.pfx !== undefined)
+  if (options.tls !== undefined && "pfx" in options.tls && options.tls.pfx !== undefined)
     throw new BadArguments(
       null,
       "With tls.pfx, Node trusts the authorities in the key store too. Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",

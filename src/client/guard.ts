@@ -2,7 +2,7 @@
  * Writes that servers refuse once a lock is lost, as with Chubby's sequencers (Burrows, OSDI 2006, section 2.4). Each is
  * a multi that also checks the holder's nodes. No other client holds while they exist, and their names never return.
  */
-import { OBJECTS, requireType } from "./arguments.ts";
+import { OBJECTS, requireType, VERSION } from "./arguments.ts";
 import { LeaseLost, ZooKeeperError } from "./errors.ts";
 import { ANY_VERSION, type CreateWithParents, type Data, type TransactionOp } from "./operations.ts";
 import { parentOf } from "./paths.ts";
@@ -33,8 +33,10 @@ export const GUARDED_WRITES = {
     single(zk, guard, { type: "delete", path, version }).then(() => {}),
   setData: (zk, guard, path: string, data: Data, version: number = ANY_VERSION) =>
     single(zk, guard, { type: "setData", path, data, version }).then(({ stat }) => stat),
-  check: (zk, guard, path: string, version: number) =>
-    single(zk, guard, { type: "check", path, version }).then(() => {}),
+  check(zk, guard, path: string, version: number) {
+    requireType("version", version, VERSION);
+    return single(zk, guard, { type: "check", path, version }).then(() => {});
+  },
   multi,
   create2: refused("create2", "a transaction returns no stat for it; use create"),
   setAcl: refused("setAcl", "a transaction cannot contain it"),
@@ -53,8 +55,9 @@ function multi(zk: BasicOperations, guard: Guard, ops: readonly TransactionOp[])
     (results) => results.slice(0, count),
     (error: unknown) => {
       if (!(error instanceof ZooKeeperError) || error.outcomeUnknown) throw error;
-      const results = error.results?.slice(0, count) ?? null;
-      if (!results?.every((code) => code === 0)) throw guard.loss() ?? Object.assign(error, { results });
+      const results = error.results?.slice(0, count);
+      if (results === undefined) throw guard.loss() ?? error;
+      if (results.some((code) => code !== 0)) throw Object.assign(error, { results });
       throw guard.loss() ?? new LeaseLost(parentOf(error.path!), `a server has answered ${error.name} for its node`);
     },
   );

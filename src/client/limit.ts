@@ -87,6 +87,10 @@ export class Limit {
     return this.#renewals === null || this.#renewals === this.#client.core.renewals;
   }
 
+  get isBackground(): boolean {
+    return this.#parent === null;
+  }
+
   cancel(): void {
     this.#end ??= "cancelled";
     this.#tell();

@@ -70,7 +70,7 @@ class LimitedOperations {
     if (limit.isOver) return Promise.reject(limit.error(path));
     const { guard } = limit;
     const loss = guard?.loss();
-    if (loss) return Promise.reject(loss);
+    if (loss && name !== "removeWatches") return Promise.reject(loss);
     if (!limit.mayWrite && isWrite(name)) return Promise.reject(errorFor(ErrorCode.SESSIONEXPIRED, path));
     const outer = zk.core.limit;
     zk.core.limit = limit;

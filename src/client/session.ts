@@ -209,6 +209,7 @@ export abstract class Session implements AsyncDisposable {
       // Holders of locks learn of the end before any server does.
       this.#end("Closed");
       if (this.#unfinished.size === 0) return this.core.close();
+      this.core.refusesCalls = true;
       const cancel = this.after(this.sessionTimeoutMs / 3, () => this.core.close());
       void Promise.all(this.#unfinished).then(() => {
         cancel();

@@ -76,7 +76,9 @@ test("many updates of one client take a few requests each, and a limit in the wr
   await Promise.all(Array.from({ length: 100 }, () => zk.update("/n", (text = "") => `${text}x`)));
   expect([(await zk.get("/n")).value.length, requests < 500]).toEqual([100, true]);
   expect(() => zk.get("/n", { timeoutMs: 1 } as object)).toThrow("zk.with({ timeoutMs })");
-  expect(() => zk.with({ signal: new AbortController() as never }).delete("/n")).toThrow("signal is an AbortSignal");
+  expect(() => zk.with({ signal: new AbortController() as never }).delete("/n")).toThrow(
+    "signal must be an AbortSignal",
+  );
 });
 
 test("deleteAll ends, one way or the other, on a tree that a registration keeps alive", async (t) => {

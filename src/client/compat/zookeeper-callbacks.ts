@@ -161,7 +161,7 @@ export class CallbackZooKeeper extends EventEmitter {
   a_set(path: string, data: Data, version: number, callback: Callback): number {
     return this.#run(
       callback,
-      (zk) => zk.setData(path, data ?? null, version),
+      (zk) => zk.setData(path, data ?? null, versionOf(version)),
       (stat) => [this.#stat(stat)],
     );
   }
@@ -169,7 +169,7 @@ export class CallbackZooKeeper extends EventEmitter {
   a_delete_(path: string, version: number, callback: Callback): number {
     return this.#run(
       callback,
-      (zk) => zk.delete(path, version),
+      (zk) => zk.delete(path, versionOf(version)),
       () => [],
     );
   }
@@ -188,7 +188,7 @@ export class CallbackZooKeeper extends EventEmitter {
     const acls: Acl[] = acl.map(({ perms, perm, scheme, auth }) => ({ perms: perms ?? perm ?? 0, scheme, id: auth }));
     return this.#run(
       callback,
-      (zk) => zk.setAcl(path, acls, version),
+      (zk) => zk.setAcl(path, acls, versionOf(version)),
       () => [],
     );
   }
@@ -395,4 +395,9 @@ function calling(watcher: WatchCallback): Watcher {
 
 function codeOf(error: unknown): number {
   return error instanceof ZooKeeperError ? error.code : CONSTANTS.ZSYSTEMERROR;
+}
+
+/** The addon converts any value to 32 bits, such as "-1". */
+function versionOf(version = -1): number {
+  return version | 0;
 }

@@ -61,6 +61,8 @@ export class ConnectionCore {
   readonly timers: ApplicationTimers;
   /** The limits of the operation that is being called. See `under` in limited-operations.ts. */
   limit: Limit | null = null;
+  /** Set when `close` waits for work in the background, whose requests alone are then accepted. */
+  refusesCalls = false;
   readonly waits = new Set<Wait>();
   /** Number of sessions that have expired and were followed by another. */
   renewals = 0;
@@ -174,6 +176,10 @@ export class ConnectionCore {
 
   /** Accepts a request and returns the writer for its record (then call `seal`); null if the request is rejected. */
   open(request: Request): ReturnType<RequestStream["open"]> | null {
+    if (this.refusesCalls && !this.limit?.isBackground) {
+      request.reject(errorFor(CLOSING, request.path));
+      return null;
+    }
     return this.#runner.hot.SEND?.(request) === false ? null : this.stream.open(request);
   }
 

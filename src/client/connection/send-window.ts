@@ -20,6 +20,8 @@ export class SendWindow {
   #frames: Buffer[] = [];
   #next = 0;
   #size = SMALLEST;
+  /** The shortest time that an answer of this burst has taken. A smaller window would not shorten it. */
+  #fastestMs = Number.POSITIVE_INFINITY;
   #promptMs = 0;
   #users = 0;
 
@@ -36,7 +38,7 @@ export class SendWindow {
     return this.holdsBack ? xidOf(this.#frames[this.#next]!) : undefined;
   }
 
-  /** Limits the requests until the returned function is called. @param promptMs the time that an answer should take */
+  /** Limits the requests until the returned function is called. @param promptMs how long one may wait behind others */
   limit(promptMs: number): () => void {
     this.#promptMs = promptMs;
     this.#users++;
@@ -50,7 +52,8 @@ export class SendWindow {
    */
   pass(bytes: Buffer, urgentXid?: number): Buffer {
     if (this.#users === 0 && !this.holdsBack) return bytes;
-    if (this.#sentMs.size === 0 && !this.holdsBack) this.#size = SMALLEST;
+    if (this.#sentMs.size === 0 && !this.holdsBack)
+      [this.#size, this.#fastestMs] = [SMALLEST, Number.POSITIVE_INFINITY];
     const passed: Buffer[] = [];
     this.#release(passed);
     for (const frame of framesByXid(bytes).values()) {
@@ -65,7 +68,9 @@ export class SendWindow {
     const sentMs = this.#sentMs.size === 0 ? undefined : this.#sentMs.get(xid);
     if (sentMs === undefined) return;
     this.#sentMs.delete(xid);
-    if (this.#nowMs() - sentMs > this.#promptMs) this.#size = Math.max(SMALLEST, this.#size - 1);
+    const tookMs = this.#nowMs() - sentMs;
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
+    if (tookMs > this.#fastestMs + this.#promptMs) this.#size = Math.max(SMALLEST, this.#size - 1);
     else if (this.holdsBack) this.#size = Math.min(LARGEST, this.#size + 1);
   }
 

@@ -8,8 +8,6 @@ interface Question {
   readonly answered: Promise<number>;
   /** The connection that has answered it. */
   generation: number | null;
-  /** How long the latest question has taken that needed no other connection. */
-  usualMs: number;
 }
 
 const latest = new WeakMap<ZooKeeper, Question>();
@@ -26,11 +24,9 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
   if (last?.generation === null || (isRecent && zk.core.serves && last.generation === zk.generation))
     return last.answered;
   const limit = new Limit(zk, { retry: true, isUrgent: true }, null);
-  const connection = zk.core.serves ? zk.generation : null;
   const answered = persistently(zk, "/", limit, catchUp).then(
     () => {
       question.generation = zk.generation;
-      if (zk.generation === connection) question.usualMs = zk.core.environment.monotonicMs() - sentMs;
       return sentMs;
     },
     (error: unknown) => {
@@ -38,14 +34,16 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
       throw error;
     },
   );
-  const question: Question = { sentMs, answered, generation: null, usualMs: last?.usualMs ?? 0 };
+  const question: Question = { sentMs, answered, generation: null };
   latest.set(zk, question);
   return answered;
 }
 
 /** The unit of a holder's patience: T/20. A renewal has eight of them before the lease ends. */
 const stepMs = (zk: ZooKeeper): number => Math.ceil(zk.sessionTimeoutMs / 20);
-const PATIENCE_STEPS = 3;
+/** No lease lasts if every answer takes longer than this, so there is little to lose by leaving then. */
+const OVERDUE_STEPS = 6;
+const SILENT_STEPS = 2;
 
 /** Keeps the client's own requests out of the way of its questions. @returns a function that ends this */
 export function paceRequests(zk: ZooKeeper): () => void {
@@ -53,19 +51,21 @@ export function paceRequests(zk: ZooKeeper): () => void {
 }
 
 /**
- * While a holder waits for a renewal, its client leaves each server that is silent for 3T/20 longer than usual. By
+ * When a renewal has been unanswered for 3T/10, the client leaves a silent server, and has T/10 to ask the next. By
  * itself it would stay for 2T/3, which no lease lasts. Steps are counted, so that a pause of this process is only one.
  * @returns a function that ends this
  */
 export function leaveSilentServers(zk: ZooKeeper): () => void {
   const { core } = zk;
-  const patience = PATIENCE_STEPS + Math.floor((latest.get(zk)?.usualMs ?? 0) / stepMs(zk));
+  // Rounded to the nearest step.
+  const overdueMs = latest.get(zk)!.sentMs + (OVERDUE_STEPS - 0.5) * stepMs(zk);
   let [seen, steps] = [core.progress, 0];
   const look = (): void => {
     stop = zk.after(stepMs(zk), look);
     steps = core.progress === seen ? steps + 1 : 0;
     seen = core.progress;
-    if (steps >= patience) core.leaveServer("no answer in time to renew a lease");
+    if (steps >= SILENT_STEPS && core.environment.monotonicMs() >= overdueMs)
+      core.leaveServer("no answer in time to renew a lease");
   };
   let stop = zk.after(stepMs(zk), look);
   return () => stop();

@@ -233,8 +233,9 @@ class Contender {
 
   async #confirm(limit: Limit): Promise<ContenderEvent> {
     const [zk, { path }] = [this.#zk, this.#contest];
+    const answered = confirmSession(zk);
     const stay = this.#chart.matches("held") ? leaveSilentServers(zk) : null;
-    const sentMs = await limit.race(confirmSession(zk), path).finally(stay);
+    const sentMs = await limit.race(answered, path).finally(stay);
     const { watches } = zk.core.stream;
     const unwatched = this.#nodes.filter((node) => !watches.has(withChroot(node, zk.chroot), ["data"], this.#watcher));
     const seen = await persistently(zk, path, limit, (operations) =>

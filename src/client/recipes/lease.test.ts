@@ -125,12 +125,12 @@ test("a renewal overtakes the holder's own writes, which keep their order throug
   expect([lost.aborted, client.generation]).toEqual([false, 1]);
 });
 
-test("a holder stays at its server if every renewal is slow", async (t) => {
+test("a holder stays at its server if every renewal becomes slow", async (t) => {
   const ensemble = await TestEnsemble.for(t);
   const zk = ensemble.connect();
-  const check = zk.check.bind(zk);
-  zk.check = (...args) => zk.wait(7000).then(() => check(...args));
   const lease = await acquireLock(zk, "/lock");
+  const check = zk.check.bind(zk);
+  zk.check = (...args) => zk.wait(8500).then(() => check(...args));
   await ensemble.advance("5 min");
   expect([lease.state, zk.generation]).toEqual(["holding", 1]);
 });

@@ -397,7 +397,10 @@ test.for(["abort, close", "close, abort", "close"])("an orderly end (%s) loses n
   const stop = new AbortController();
   const taken = dequeue(zk, "/q", { signal: stop.signal }).then(String, () => null);
   await ensemble.advance("100 ms");
-  if (order.startsWith("close")) void zk.close();
+  if (order.startsWith("close")) {
+    void zk.close();
+    await expect(zk.create("/late")).rejects.toBeInstanceOf(ClientClosed);
+  }
   if (order.includes("abort")) stop.abort();
   const item = await taken;
   await zk.close();
