@@ -62,7 +62,7 @@ export function requireOptions(options: object, types: OptionTypes): void {
     const value: unknown = options[name as never];
     if (value === undefined) continue;
     if (Object.hasOwn(types, name)) requireType(name, value, types[name]!);
-    else if (Object.hasOwn(LIMITS, name)) throw new TypeError(`${name} is an option of zk.with({ ${name} })`);
+    else if (Object.hasOwn(LIMITS, name)) throw new TypeError(`${name} limits a call, as in zk.with({ ${name} })`);
     else throw new TypeError(`There is no option ${name} here, only ${Object.keys(types).join(", ")}`);
   }
 }

@@ -114,7 +114,7 @@ export function counterModel(stage: Stage): RecipeModel {
     use({ zk }, choice, timeoutMs) {
       if (choice % 2 === 0) {
         additions.write(zk, timeoutMs, async (_, options) => {
-          const result = await new Counter(zk, counter, options).add(1, options);
+          const result = await new Counter(zk, counter, { acl: options.acl }).add(1, options);
           if (results.size === results.add(result).size)
             stage.fail("ExactlyOnce", `Two additions result in ${result}.`);
         });
