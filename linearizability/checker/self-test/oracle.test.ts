@@ -10,6 +10,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { describeOp } from "../describe.ts";
 import { partition } from "../search/partitions.ts";
+import { BUDGETS, checkBySearch } from "../search/search.ts";
 import { serverLogOf } from "../witness/server-log.ts";
 import { hasOrder, hasWitness } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
@@ -58,8 +59,10 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   const search = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "search" }).search!.result;
   // Each partition is searched alone, which is equivalent to searching all at once, except for reads of other znodes.
   const parts = partition(history).every(({ ops }) => hasOrder(history, ops));
-  if ((search === "valid") !== parts) return `the search says ${search}; every order of each part: ${parts}`;
+  const ofParts = checkBySearch(history, BUDGETS, () => {}).result;
+  if ((ofParts === "valid") !== parts) return `the search says ${ofParts}; every order of each part: ${parts}`;
   const ordered = hasOrder(history);
+  if ((search === "valid") !== ordered) return `the search says ${search}; every order of the whole: ${ordered}`;
   if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
 
   const logs = [serverLogOf(1, [logOf(small.txns)])];
