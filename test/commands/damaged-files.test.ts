@@ -55,7 +55,7 @@ test.for<[string, Files]>([
   ["summary.json:3: field findings[0]: invalid JSON", { "summary.json": '{\n"findings": [\nnone\n]}' }],
 ])("the history checker reports %s", async ([message, files]) => {
   const output = await run({ ...history(), ...files }, "build/linearizability/checker/main.js", ".");
-  expect(output).toBe(`2: .\nDOUBT harness: ${message}\nverdict: unknown, harness`);
+  expect(output).toBe(`2: .\n${message}\nverdict: unknown, input not understood`);
 });
 
 test("a damaged trace is rejected", async () => {
