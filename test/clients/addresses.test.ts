@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { createConnection, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { expect, type TestContext, test, vi } from "vitest";
-import { TestEnsemble } from "../../testing/index.ts";
-import { connect } from "../index.ts";
+import { connect } from "../../src/client/index.ts";
+import { TestEnsemble } from "../../src/testing/index.ts";
 
 const ADDRESSES = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
 
