@@ -37,6 +37,7 @@ export interface LimitedClient {
     readonly environment: ClientEnvironment;
     readonly outage: Error | undefined;
     readonly renewals: number;
+    readonly timers: { at(untilMs: number, nowMs: number, fire: () => void): () => void };
     addWait(wait: Wait): () => void;
   };
   after(ms: number, callback: () => void): () => void;
@@ -162,7 +163,8 @@ export class Limit {
       tell();
     };
     if (this.#signal !== undefined) this.#disarm.push(onAbort(this.#signal, tell));
-    if (Number.isFinite(this.untilMs)) this.#disarm.push(this.#client.after(Math.max(0, this.#leftMs()), passed));
+    if (Number.isFinite(this.untilMs))
+      this.#disarm.push(core.timers.at(this.untilMs, core.environment.monotonicMs(), passed));
     if (this.#parent) this.#disarm.push(this.#parent.onOver(tell));
     if (this.#parent === undefined) this.#disarm.push(core.addWait(this));
   }

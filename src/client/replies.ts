@@ -1,5 +1,6 @@
 /** Converts replies to the values that operations resolve with. Paths are relative to the client's chroot. */
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
+import { SYNC_CONFIRMED, SYNC_QUESTION } from "../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import type { JuteReader } from "../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse, type MultiResult as WireResult } from "../common/protocol/multi.ts";
@@ -157,7 +158,7 @@ export function multiResults(results: readonly WireResult[], chroot: string): Mu
 
 /** Decodes the body of a successful reply. Throws JuteError if it is invalid. */
 export function readReply(
-  request: { readonly op: number; readonly paths: readonly string[] | null },
+  request: { readonly op: number; readonly path?: string | null; readonly paths: readonly string[] | null },
   reader: JuteReader,
   chroot: string,
 ): unknown {
@@ -193,8 +194,10 @@ export function readReply(
       return GetAllChildrenNumberResponse.read(reader).totalNumber;
     case OpCode.whoAmI:
       return WhoAmIResponse.read(reader).clientInfo;
+    case OpCode.sync:
+      return request.path === SYNC_QUESTION ? reader.ustring()?.endsWith(SYNC_CONFIRMED) : undefined;
     default:
-      // delete, sync, addWatch, removeWatches, setWatches and closeSession have no result.
+      // delete, addWatch, removeWatches, setWatches and closeSession have no result.
       return undefined;
   }
 }

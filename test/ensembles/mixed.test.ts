@@ -4,6 +4,7 @@ import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import type { WatchedEvent } from "../../src/client/index.ts";
+import { SYNC_QUESTION } from "../../src/common/protocol/confirmed-sync.ts";
 import { connect } from "./one-session.ts";
 
 describe.skipIf(apacheClassPath === null)(
@@ -28,6 +29,7 @@ describe.skipIf(apacheClassPath === null)(
       await zk.create("/mixed", "through Zoetrope");
       await zk.create("/mixed/e", null, { ephemeral: true });
       await other.sync("/mixed");
+      for (const client of [zk, other]) expect(await client.sync(SYNC_QUESTION)).toBe(false);
       expect((await other.getData("/mixed")).data?.toString()).toBe("through Zoetrope");
       const seen: WatchedEvent[] = [];
       await zk.getData("/mixed", (event) => seen.push(event));

@@ -556,6 +556,7 @@ export class ApplicationTimers {
   readonly #timers: Timers;
   readonly #running = new Set<string>();
   #latest = 0;
+  #deadline: { readonly atMs: number; readonly waiting: Set<() => void>; readonly cancel: () => void } | null = null;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -563,6 +564,24 @@ export class ApplicationTimers {
 
   get size(): number {
     return this.#running.size;
+  }
+
+  /** Like `after`, by the monotonic clock. Consecutive deadlines in one millisecond share a timer, which is costly. */
+  at(untilMs: number, nowMs: number, fire: () => void): () => void {
+    const atMs = Math.floor(untilMs);
+    if (this.#deadline?.atMs !== atMs || this.#deadline.waiting.size === 0) {
+      const waiting = new Set<() => void>();
+      const cancel = this.after(Math.max(0, untilMs - nowMs), () => {
+        for (const one of waiting) one();
+        waiting.clear();
+      });
+      this.#deadline = { atMs, waiting, cancel };
+    }
+    const { waiting, cancel } = this.#deadline;
+    waiting.add(fire);
+    return () => {
+      if (waiting.delete(fire) && waiting.size === 0) cancel();
+    };
   }
 
   /** @returns a function that cancels the timer */

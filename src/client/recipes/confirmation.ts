@@ -1,6 +1,7 @@
+import { SYNC_QUESTION } from "../../common/protocol/confirmed-sync.ts";
 import { Limit } from "../limit.ts";
 import { catchUp } from "../limited-operations.ts";
-import type { ZooKeeper } from "../zookeeper.ts";
+import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { persistently } from "./waiting.ts";
 
 interface Question {
@@ -12,9 +13,22 @@ interface Question {
 
 const latest = new WeakMap<ZooKeeper, Question>();
 
+/** Clients that have met a server which does not confirm syncs. */
+const needTxns = new WeakSet<ZooKeeper>();
+
 /**
- * The question is a txn that changes nothing, because only that needs a quorum. A follower of Apache ZooKeeper answers
- * pings without its leader, and a deposed leader answers `sync`.
+ * Zoetrope says so when a quorum has confirmed a sync. Elsewhere it takes a txn that changes nothing: a follower of Apache
+ * ZooKeeper answers pings without its leader, and a deposed leader answers `sync`.
+ */
+async function askQuorum(zk: ZooKeeper, operations: Operations): Promise<void> {
+  const isConfirmed: unknown = !needTxns.has(zk) && (await operations.sync(SYNC_QUESTION));
+  if (isConfirmed === true) return;
+  needTxns.add(zk);
+  await catchUp(operations);
+}
+
+/**
+ * Asks a quorum whether the session lives. The holders of one client share their questions.
  * @returns when the answered question was sent, on the client's monotonic clock
  */
 export function confirmSession(zk: ZooKeeper): Promise<number> {
@@ -24,7 +38,7 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
   if (last?.generation === null || (isRecent && zk.core.serves && last.generation === zk.generation))
     return last.answered;
   const limit = new Limit(zk, { retry: true, isUrgent: true }, null);
-  const answered = persistently(zk, "/", limit, catchUp).then(
+  const answered = persistently(zk, "/", limit, (operations) => askQuorum(zk, operations)).then(
     () => {
       question.generation = zk.generation;
       return sentMs;

@@ -125,12 +125,24 @@ test("a renewal overtakes the holder's own writes, which keep their order throug
   expect([lost.aborted, client.generation]).toEqual([false, 1]);
 });
 
+test.for([true, false])("idle holders write unless their syncs are confirmed: %s", async (confirms, t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3 });
+  const clients = Array.from({ length: 6 }, () => ensemble.connect());
+  if (!confirms) for (const zk of clients) zk.sync = zk.sync.bind(zk, "/");
+  const leases = await Promise.all(clients.map((zk, index) => acquireLock(zk, `/lock${index}`)));
+  await ensemble.advance("1 min");
+  const before = clients[0]!.lastZxid;
+  await ensemble.advance("1 min");
+  expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(["holding"]));
+  expect(clients[0]!.lastZxid === before).toBe(confirms);
+});
+
 test("a holder stays at its server if every renewal becomes slow", async (t) => {
   const ensemble = await TestEnsemble.for(t);
   const zk = ensemble.connect();
   const lease = await acquireLock(zk, "/lock");
-  const check = zk.check.bind(zk);
-  zk.check = (...args) => zk.wait(8500).then(() => check(...args));
+  const sync = zk.sync.bind(zk);
+  zk.sync = (path) => zk.wait(8500).then(() => sync(path));
   await ensemble.advance("5 min");
   expect([lease.state, zk.generation]).toEqual(["holding", 1]);
 });

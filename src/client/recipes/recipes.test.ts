@@ -357,8 +357,8 @@ test("without a connection, every call ends on time, and none has an effect late
   const ensemble = await ensembleOf(t);
   const zk = ensemble.connect();
   const [lease, member] = [await acquireLock(zk, "/held"), await joinGroup(zk, "/joined", "a")];
-  await ensemble.drop(zk);
   ensemble.isolate(zk);
+  await ensemble.drop(zk);
   const [before, limits] = [ensemble.nowMs, { timeoutMs: 2500 }];
   await Promise.all([lease.release(), member.release()]);
   const outcomes = await Promise.allSettled([

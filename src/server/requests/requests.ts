@@ -3,6 +3,7 @@ import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write
 import { assert, required } from "../../common/assert.ts";
 import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import { confirmSync } from "../../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
@@ -201,6 +202,7 @@ export class Requests implements Executor {
     if (!this.#step(connection, request, events.SYNCED)) return;
     assert(connection.queue.syncs > 0, "A sync is counted until it is complete.");
     connection.queue.syncs--;
+    if (this.#upstream?.asksQuorum) confirmSync(request.bytes, request.start, request.end);
     this.nowMs = this.#options.environment.monotonicMs();
     this.advance(connection);
   }

@@ -28,6 +28,8 @@ export interface HeardSession {
 export interface Upstream {
   readonly serverId: ServerId;
   readonly mode: ServingMode;
+  /** Whether a quorum confirms syncs and leases. It does not if Apache ZooKeeper leads, or passes the requests on. */
+  readonly asksQuorum: boolean;
   /** Answered by `ClientService.committed`, in the order of the calls; read-only at once. */
   submit(request: WriteRequest): void;
   /** Answered by `ClientService.synced`, in the order of the calls. */

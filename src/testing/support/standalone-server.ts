@@ -79,6 +79,7 @@ interface Waiting {
 }
 
 export class StandaloneServer implements Upstream {
+  readonly asksQuorum = true;
   readonly time = new FakeTime();
   readonly database: Database;
   readonly tracker: SessionTracker;

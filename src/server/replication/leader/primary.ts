@@ -62,6 +62,7 @@ function copyOf(request: WriteRequest): WriteRequest {
 }
 
 export class Primary implements Upstream {
+  readonly asksQuorum = true;
   readonly mode: "leader" | "standalone";
   readonly serverId: ServerId;
   readonly broadcast: LeaderBroadcast;

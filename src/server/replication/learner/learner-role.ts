@@ -216,6 +216,10 @@ export class LearnerRole implements Upstream {
     this.report(writer.take());
   }
 
+  get asksQuorum(): boolean {
+    return this.connection.recordsMoves;
+  }
+
   renew(sessions: readonly HeardSession[]): void {
     this.keepAlive(sessions);
     this.revalidate(RENEWAL, this.connection.recordsMoves ? ANY_ORDER : 0);

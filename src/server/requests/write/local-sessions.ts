@@ -97,6 +97,10 @@ export class LocalSessions implements Upstream {
     if (!this.#tracker.isLocal(sessionId)) this.#role.touch(sessionId, timeoutMs);
   }
 
+  get asksQuorum(): boolean {
+    return this.#role.asksQuorum;
+  }
+
   checkSession(session: HeardSession, answer: (isAlive: boolean) => void): void {
     this.#role.checkSession(session, (isAlive) => answer(isAlive || this.has(session.sessionId)));
   }

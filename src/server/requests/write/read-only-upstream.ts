@@ -16,6 +16,7 @@ export interface ReadOnlyOptions {
  * usual, and all other requests are refused. `LocalSessions` creates and closes the sessions.
  */
 export class ReadOnlyUpstream implements Upstream {
+  readonly asksQuorum = false;
   readonly mode = "read-only";
   readonly serverId: ServerId;
   readonly #options: ReadOnlyOptions;
