@@ -305,6 +305,8 @@ export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
 export const STORAGE_EVENTS: Sources<StorageEvent> = {
   RECOVER: "inside",
   DISTRUSTED: "inside",
+  TREE_ARRIVES: "inside",
+  COPY_LAGS: "inside",
   TREE_RECEIVED: "inside",
   SNAPSHOT_DUE: "inside",
   SNAPSHOT_REQUESTED: "inside",

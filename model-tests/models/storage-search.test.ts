@@ -1,9 +1,19 @@
 import { describe, test } from "vitest";
+import { THRESHOLDS } from "../../src/common/threshold.ts";
 import * as searches from "./storage-search.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SEEDS = Array.from({ length: Number(process.env["STORAGE_SCRIPTS"] ?? 30) }, (_, i) => FIRST_SEED + i);
 
 describe.for(Object.entries(searches))("%s", ([, search]) => {
-  test.each(SEEDS)("repeat with TEST_SEED=%i STORAGE_SCRIPTS=1", search);
+  test.each(SEEDS)("repeat with TEST_SEED=%i STORAGE_SCRIPTS=1", (seed) => {
+    // Small values let a leader's tree be copied while it arrives, and that copy fall behind.
+    const threshold = THRESHOLDS.get("snapshot sync")!;
+    threshold.value = [threshold.usual, threshold.lowered, 50][seed % 3]!;
+    try {
+      search(seed);
+    } finally {
+      threshold.value = threshold.usual;
+    }
+  });
 });

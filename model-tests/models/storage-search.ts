@@ -13,6 +13,7 @@ import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
 import { logName } from "../../src/server/persistence/file-names.ts";
 import { lengthWithoutZeros } from "../../src/server/persistence/log/log-format.ts";
 import type { StorageFact } from "../../src/server/persistence/storage-facts.ts";
+import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../src/testing/support/storage-harness.ts";
@@ -124,6 +125,16 @@ class Script {
     for (const txn of this.histories[0]!) database.apply(txn);
     this.#last = zxid;
     if (this.#random.chance(0.7)) this.write(false);
+    const source = new TreeSnapshotter(database);
+    const slices: Buffer[] = [];
+    while (!source.ended) slices.push(source.next(1)!);
+    const tree = storage.receive(this.#last);
+    const diskSpeed = this.#random.pick([0, 0.3, 0.9]);
+    for (const slice of slices) {
+      tree.push(slice);
+      while (this.disk.pending > 0 && this.#random.chance(diskSpeed)) yield* this.#step();
+    }
+    database.lastProcessedZxid = this.#last;
     yield* this.#until("SNAPSHOT_TAKEN", () => storage.snapshot("sync"));
     this.#endAt(this.#last);
     this.committed = this.#last;

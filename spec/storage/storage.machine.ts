@@ -30,6 +30,10 @@ export type StorageEvent =
   | { readonly type: "RECOVERY_ENDED"; readonly damage: StorageFailure | null }
   /** The tree has proved wrong, and so have the files that it comes from. */
   | { readonly type: "DISTRUSTED"; readonly damage: StorageFailure }
+  /** The first megabyte of a leader's tree has been loaded (SNAP). */
+  | { readonly type: "TREE_ARRIVES" }
+  /** The tree arrives much faster than the disk writes it. */
+  | { readonly type: "COPY_LAGS" }
   /** The tree in memory is a leader's (SNAP). */
   | { readonly type: "TREE_RECEIVED" }
   | { readonly type: "SNAPSHOT_DUE" | "SNAPSHOT_REQUESTED" }
@@ -48,7 +52,7 @@ export type StorageJob = "snapshot" | "purge" | "scrub";
 
 export type StorageEffect =
   | ({ readonly type: "recovery.start" } & RecoveryOrder)
-  | { readonly type: "history.replace" }
+  | { readonly type: "log.cut" | "tree.store" | "copy.start" | "copy.seal" }
   | { readonly type: "snapshot.write"; readonly isThrottled: boolean }
   | { readonly type: "purge.start" }
   | { readonly type: "scrub.verify" | "scrub.setAside" }
@@ -200,15 +204,33 @@ export const storageMachine = storageSetup.createMachine({
           type: "parallel",
           tags: "takesTxns",
           exit: "readers.fail",
-          on: { RECOVER: recover, TREE_RECEIVED: "replacing" },
+          on: {
+            RECOVER: recover,
+            TREE_ARRIVES: "replacing",
+            TREE_RECEIVED: { target: "replacing.storing", actions: ["log.cut", "tree.store"] },
+          },
           states: { snapshot, purge, scrub },
         },
         replacing: {
-          description: "Removing the txns after a leader's tree from the log, and storing that tree as a snapshot.",
+          description: "A leader's tree becomes this server's history.",
           tags: "takesTxns",
-          entry: "history.replace",
+          initial: "copying",
           exit: cancel("snapshot"),
-          on: { SNAPSHOT_ENDED: "ready", RECOVER: recover },
+          on: { RECOVER: recover },
+          states: {
+            copying: {
+              description: "Writing the tree to a temporary file while it arrives. The old history is untouched.",
+              entry: "copy.start",
+              on: {
+                TREE_RECEIVED: { target: "storing", actions: ["log.cut", "copy.seal"] },
+                COPY_LAGS: { target: "#storage.open.ready", description: "The tree is written from memory later." },
+              },
+            },
+            storing: {
+              description: "Removing the txns after the tree from the log, and then giving the snapshot its name.",
+              on: { SNAPSHOT_ENDED: "#storage.open.ready" },
+            },
+          },
         },
       },
     },

@@ -274,7 +274,10 @@ export class Server implements OperatedServer {
 
   #endTurn(effects: Effects): void {
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
-    if (this.#isBeatDue) this.member.suspicion.beat();
+    if (this.#isBeatDue) {
+      this.member.suspicion.beat();
+      this.storage.catchUpMark();
+    }
     this.#isBeatDue = false;
     this.service.flush(effects);
     this.transfer.progress();
@@ -353,6 +356,7 @@ export class Server implements OperatedServer {
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
     this.#isBeatDue = false;
+    this.storage.catchUpMark();
     this.service.close(effects);
     this.#endTurn(effects);
     this.storage.close();

@@ -28,6 +28,7 @@ export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
 
 /** Maximum number of open files that no effect is using: the log, a snapshot being written, and files being read. */
 const MAX_IDLE_FILES = 16;
+const READ_AHEAD_FROM_BYTES = 256 * 1024;
 
 interface OpenFile {
   readonly handle: FileHandle;
@@ -40,6 +41,8 @@ interface OpenFile {
   end: number;
   /** Preallocated size in bytes; 0 if not preallocated. */
   size: number;
+  /** The chunk that the reader is expected to ask for next. */
+  ahead?: { readonly offset: number; readonly length: number; readonly bytes: Promise<Buffer> } | undefined;
 }
 
 type Answer = Omit<Extract<DiskInput, { type: "DISK_DONE" }>, "type" | "id">;
@@ -179,19 +182,21 @@ export class NodeDisk {
     }
   }
 
-  async #read(path: string, { offset, length }: EffectOf<"disk.read">): Promise<Answer> {
-    const { handle } = await this.#open(path, false);
-    const bytes = Buffer.allocUnsafeSlow(length);
-    let used = 0;
-    while (used < length) {
-      const { bytesRead } = await handle.read(bytes, used, length - used, offset + used);
-      if (bytesRead === 0) break;
-      used += bytesRead;
+  async #read(path: string, { offset, length, area }: EffectOf<"disk.read">): Promise<Answer> {
+    const file = await this.#open(path, false);
+    const { handle, ahead } = file;
+    file.ahead = undefined;
+    const isAhead = ahead?.offset === offset && ahead.length === length;
+    const bytes = await (isAhead ? ahead.bytes : readAll(handle, offset, length));
+    // The thread pool reads on while the server parses. Unlike a log, a snapshot does not change meanwhile.
+    if (area === "snap" && length >= READ_AHEAD_FROM_BYTES && bytes.length === length && !file.writable) {
+      file.ahead = { offset: offset + length, length, bytes: readAll(handle, offset + length, length) };
+      file.ahead.bytes.catch(() => {});
     }
     // At the end of the file it is closed, because the reader has read everything and the name may soon refer to
     // another file.
-    if (used < length && this.#files.get(path)?.writable === false) await this.#closeFile(path);
-    return { bytes: bytes.subarray(0, used) };
+    if (bytes.length < length && this.#files.get(path)?.writable === false) await this.#closeFile(path);
+    return { bytes };
   }
 
   async #gunzip(path: string, { offset, length }: EffectOf<"disk.read">): Promise<Answer> {
@@ -315,6 +320,17 @@ const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: 
 
 function failed(id: number, { code, message }: NodeJS.ErrnoException): DiskInput {
   return { type: "DISK_FAILED", id, code: code ?? "EIO", message };
+}
+
+async function readAll(handle: FileHandle, offset: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  let used = 0;
+  while (used < length) {
+    const { bytesRead } = await handle.read(bytes, used, length - used, offset + used);
+    if (bytesRead === 0) break;
+    used += bytesRead;
+  }
+  return bytes.subarray(0, used);
 }
 
 async function writeAll(handle: FileHandle, bytes: readonly Buffer[], offset: number): Promise<void> {

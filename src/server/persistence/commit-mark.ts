@@ -11,13 +11,12 @@ import { type Job, remove, wait, write } from "./job.ts";
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 /**
- * A write for every group would cost a busy ensemble a third more CPU time. So there is one in this time on average.
- * Unused ones are saved up to the second limit, for the moments when all txns are committed.
+ * A write for every group would cost a busy ensemble a third more CPU time, and one with light load a seventh. So a token
+ * bucket of size `burst` allows one in `everyMs`. While later txns are under way, writes are `apartMs` apart.
  */
-const EVERY_MS = 10;
+const IN_ENSEMBLE = { everyMs: 100, burst: 500, apartMs: 10 };
 /** A standalone server only needs the mark to tell damage from a torn write. */
-const ALONE_EVERY_MS = 200;
-const SAVED_MS = 5000;
+const ALONE = { everyMs: 200, burst: 25, apartMs: 200 };
 
 /** NO_ZXID if the file is incomplete. */
 export function markIn(bytes: Buffer): Zxid {
@@ -27,7 +26,7 @@ export function markIn(bytes: Buffer): Zxid {
 
 export class CommitMark {
   readonly #disk: DiskClient;
-  readonly #everyMs: number;
+  readonly #rate: typeof ALONE;
   #read: Zxid = NO_ZXID;
   #written: Zxid = NO_ZXID;
   #busy = false;
@@ -36,7 +35,7 @@ export class CommitMark {
 
   constructor(disk: DiskClient, isAlone = false) {
     this.#disk = disk;
-    this.#everyMs = isAlone ? ALONE_EVERY_MS : EVERY_MS;
+    this.#rate = isAlone ? ALONE : IN_ENSEMBLE;
   }
 
   /** As it was last read or written; NO_ZXID if unknown. */
@@ -44,13 +43,19 @@ export class CommitMark {
     return Math.max(this.#read, this.#written) as Zxid;
   }
 
+  /** Puts a token into the bucket if it is empty. */
+  allow(nowMs: number): void {
+    this.#allowedFromMs = Math.min(this.#allowedFromMs, nowMs);
+  }
+
   /** Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is under way. */
   write(zxid: Zxid, isLast: boolean, clock: Pick<Environment, "monotonicMs">): void {
     if (this.#busy || zxid <= this.#written) return;
+    const { everyMs, burst, apartMs } = this.#rate;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + this.#everyMs)) return;
+    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + apartMs)) return;
     this.#writtenMs = nowMs;
-    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - SAVED_MS) + this.#everyMs;
+    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - burst * everyMs) + everyMs;
     this.#busy = true;
     this.#written = zxid;
     const text = zxid.toString(16).padStart(16, "0");

@@ -67,23 +67,6 @@ export function* wait<T = void>(start: (resume: Resume<T>) => void): Job<T> {
 /** Waits for something that cannot fail. */
 export const until = (start: (resume: () => void) => void): Job => wait((resume) => start(() => resume(null)));
 
-/** Starts a job at once. The result waits for its end. */
-export function ahead<T>(job: Job<T>): Job<T> {
-  let outcome: Parameters<Resume<T>> | null = null;
-  let ended: Resume<T> = (...given) => {
-    outcome = given;
-  };
-  run(
-    job,
-    (value) => ended(null, value),
-    ({ failure }) => ended(failure, undefined as T),
-  );
-  return wait((resume) => {
-    if (outcome === null) ended = resume;
-    else resume(...outcome);
-  });
-}
-
 /** Runs a job whose failure the caller deals with. @returns null if it succeeds */
 export function* failureOf(job: Job<unknown>): Job<StorageFailure | null> {
   try {

@@ -37,6 +37,7 @@ import { LogWriter } from "./log/log-writer.ts";
 import { purge } from "./purge.ts";
 import { Recovery, type RecoveryOptions } from "./recovery.ts";
 import { Scrubber } from "./scrubber.ts";
+import { ReceivedTree } from "./snapshot/received-tree.ts";
 import { SnapshotSchedule, type Turn } from "./snapshot/snapshot-schedule.ts";
 import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 import {
@@ -109,6 +110,8 @@ export class Storage {
   readonly #readers = new Set<() => void>();
   /** The `awaitedWrite` when a reader was last cancelled. */
   #writeAtCancel: number | null = null;
+  /** The latest tree that a leader has begun to send. */
+  #received: ReceivedTree | undefined;
   #snapshotFailure: StorageFailure | null = null;
 
   constructor(options: StorageOptions) {
@@ -277,6 +280,11 @@ export class Storage {
     if (this.logsTxns) this.#committed = zxid;
   }
 
+  /** The next `flush` writes the mark even if it has been written often. This limits how far it lags. */
+  catchUpMark(): void {
+    this.#mark.allow(this.#options.environment.monotonicMs());
+  }
+
   /**
    * Changes the note in currentEpoch. NOTE_WRITTEN reports that it is durable. Txns that are appended later are written
    * after it: the next change of the configuration must not be found beside a note that does not know of this one.
@@ -345,6 +353,13 @@ export class Storage {
     } else if (this.logsTxns) this.#send({ type: "TREE_RECEIVED" });
     // A snapshot that is written while the tree changes is useless without the log.
     else this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
+  }
+
+  /** Empties the database, and returns the loader for a leader's tree. `snapshot("sync")` or `recover` must follow. */
+  receive(zxid: Zxid): ReceivedTree {
+    this.#received = new ReceivedTree(this.#options.database, zxid, (type) => this.#send({ type }));
+    if (!this.logsTxns) this.#received.close();
+    return this.#received;
   }
 
   /** Gives up the running snapshot, if there is one. Another is due with the next txn. */
@@ -419,10 +434,16 @@ export class Storage {
         const { type: _, ...order } = effect;
         return this.#recover(order);
       }
-      case "history.replace":
+      case "log.cut":
         // The cut is not cancelled: it holds the log, for which a recovery waits.
-        run(this.#cutLog(), () => this.#log.release(), this.#failed);
+        return void run(this.#cutLog(), () => this.#log.release(), this.#failed);
+      case "tree.store":
+        this.#received = undefined;
         return this.#startSnapshot("sync", false);
+      case "copy.start":
+        return this.#startSnapshot("sync", false, this.#received);
+      case "copy.seal":
+        return this.#received?.seal();
       case "snapshot.write":
         this.#log.snapshotBegins();
         return this.#startSnapshot("count", effect.isThrottled);
@@ -528,7 +549,7 @@ export class Storage {
     yield* cutLogAfter(this.disk, zxid);
   }
 
-  #startSnapshot(reason: SnapshotReason, isThrottled: boolean): void {
+  #startSnapshot(reason: SnapshotReason, isThrottled: boolean, content?: ReceivedTree): void {
     const { database, environment, counters, config, pacing } = this.#options;
     this.#schedule.draw();
     let sinceMs = environment.monotonicMs();
@@ -540,7 +561,7 @@ export class Storage {
       else pacing?.timers.set("snapshot", pauseMs, resume);
     };
     const job = writeSnapshot({
-      ...{ disk: this.disk, database, environment, compression: config.compression },
+      ...{ disk: this.disk, database, content, environment, compression: config.compression },
       // The leader waits for it, and only for initLimit.
       isUrgent: reason === "sync",
       // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.

@@ -15,7 +15,7 @@ import { threshold } from "../../common/threshold.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import type { Database } from "../tree/database.ts";
-import { TreeLoader, TreeSnapshotter } from "../tree/tree-snapshotter.ts";
+import { TreeSnapshotter } from "../tree/tree-snapshotter.ts";
 import type { CommittedLog } from "./committed-log.ts";
 import type { SnapshotSlices } from "./leader/history-sender.ts";
 import type { SnapshotSink } from "./leader-connection.ts";
@@ -40,7 +40,7 @@ export interface RoleState {
   /** The tree as a stream for a learner. */
   slices(): SnapshotSlices;
   /** Prepares to receive a leader's stream; the tree is empty from now on. */
-  receive(): SnapshotSink;
+  receive(zxid: Zxid): SnapshotSink;
   /** The stream has ended: the tree is the leader's as of this txn. */
   received(zxid: Zxid, epochEnds: Buffer | null): void;
 }
@@ -129,8 +129,8 @@ export class Replica implements RoleState {
     return new TreeSnapshotter(this.database);
   }
 
-  receive(): TreeLoader {
-    return new TreeLoader(this.database);
+  receive(zxid: Zxid): SnapshotSink {
+    return this.#storage.receive(zxid);
   }
 
   received(zxid: Zxid, epochEnds: Buffer | null): void {

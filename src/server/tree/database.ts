@@ -35,6 +35,8 @@ const CONFIG_ACL: readonly Acl[] = [{ perms: Perms.READ, scheme: "world", id: "a
 const EMPTY = Buffer.alloc(0);
 
 export class Database {
+  /** Operations applied since the tree was loaded or a snapshot began: the work of a replay. A multi has many. */
+  operations = 0;
   readonly tree: DataTree;
   /** Committed sessions and their timeouts in ms. */
   readonly sessions: Map<SessionId, number> = new Map();
@@ -227,6 +229,7 @@ export class Database {
     this.#digest?.clear();
     this.#history.clear();
     this.lineage = new Lineage();
+    this.operations = 0;
     this.sessions.clear();
     this.lastProcessedZxid = ZERO_ZXID;
   }
@@ -238,6 +241,7 @@ export class Database {
   }
 
   #applyOne(txn: Txn, body: TxnBody, result: ApplyResult): void {
+    this.operations++;
     switch (body.type) {
       case OpCode.create:
       case OpCode.create2:

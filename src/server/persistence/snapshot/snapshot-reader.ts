@@ -5,7 +5,7 @@ import type { Database } from "../../tree/database.ts";
 import { TreeLoader } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import type { SnapshotFile } from "../file-names.ts";
-import { ahead, type Job, type Reader, read, StorageError, wait } from "../job.ts";
+import { type Job, type Reader, read, StorageError, wait } from "../job.ts";
 import { type ByteStream, decompressor, MAGIC } from "./compression.ts";
 import {
   isSnapshotHeader,
@@ -108,7 +108,7 @@ export function* loadSnapshot(disk: Reader, file: SnapshotFile, database: Databa
   }
 }
 
-/** Passes each chunk on while the next one is read. The host decompresses gzip. @throws SnapshotError */
+/** Passes each chunk on. The host reads ahead, and decompresses gzip. @throws SnapshotError */
 export function* readChunks(
   disk: Reader,
   { name, compression }: SnapshotFile,
@@ -120,9 +120,8 @@ export function* readChunks(
   try {
     let bytes = yield* chunkAt(0);
     for (let offset = chunkBytes; bytes.length === chunkBytes; offset += chunkBytes) {
-      const next = ahead(chunkAt(offset));
       to.push(bytes);
-      bytes = yield* next;
+      bytes = yield* chunkAt(offset);
     }
     if (bytes.length > 0) to.push(bytes);
   } catch (cause) {

@@ -1,7 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+import type { ServerId, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { makeTxn } from "../../../common/protocol/txn.ts";
 import { Database } from "../../tree/database.ts";
 import { DEFAULT_STORAGE_CONFIG } from "../storage-facts.ts";
 import { SnapshotSchedule, turnOf } from "./snapshot-schedule.ts";
@@ -39,6 +41,18 @@ test("the voters that write slices in the same second leave a quorum undisturbed
       },
     ),
   );
+});
+
+test("a snapshot is due after few txns if they have many operations", () => {
+  const [database, log] = [new Database(), { txns: 0, bytes: 0 }];
+  const environment = { wallMs: () => 0, monotonicMs: () => 0, random: () => 0 };
+  const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, database, log);
+  const txns = Array(10_000).fill({ type: OpCode.check, path: "/", version: -1 });
+  while (!schedule.isDue && log.txns < 100)
+    database.apply(makeTxn(0n as SessionId, 0, ++log.txns as Zxid, 0, { type: OpCode.multi, txns }, null));
+  expect(log.txns).toBe(50);
+  schedule.draw();
+  expect(schedule.isDue).toBe(false);
 });
 
 test("a standalone server and an observer never wait for a turn", () => {

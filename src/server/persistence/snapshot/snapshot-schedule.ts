@@ -13,10 +13,10 @@ import { DEFAULT_SNAP_COUNT, type StorageConfig } from "../storage-facts.ts";
  */
 const LOG_SHARE = 0.5;
 /**
- * A start takes as long to replay a txn as to load three nodes. So a snapshot does not wait for more txns than this, or
- * than a quarter of the nodes if that is more.
+ * A start takes as long to replay an operation as to load two or three nodes. So a snapshot does not wait for more
+ * operations than this, or than a quarter of the nodes if that is more, however few txns they make up.
  */
-const MOST_TXNS = 1_000_000;
+const MOST_OPERATIONS = 1_000_000;
 /** With slices of 2 ms, a snapshot then takes less than a third of the event loop's time. */
 const PAUSE_MS = 4;
 /** Long beside the usual difference between the clocks of servers. */
@@ -48,7 +48,7 @@ export class SnapshotSchedule {
   /** A snapshot is due when the log contains this many txns or this many bytes. */
   #dueTxns = 0;
   #dueBytes = 0;
-  /** The share of LOG_SHARE or MOST_TXNS that the log must reach besides; 0 if the count alone decides. */
+  /** The share of LOG_SHARE or MOST_OPERATIONS that the log must reach besides; 0 if the count alone decides. */
   #leastShare = 0;
 
   /** `log`: what has been logged since the last snapshot began. */
@@ -69,6 +69,7 @@ export class SnapshotSchedule {
   draw(): void {
     const { snapCount, snapSizeLimitBytes } = this.#config;
     const share = 0.5 + this.#environment.random() / 2;
+    this.#database.operations = 0;
     this.#dueTxns = Math.floor((snapCount ?? DEFAULT_SNAP_COUNT) * share);
     this.#leastShare = snapCount === null ? share : 0;
     this.#dueBytes = Math.floor(snapSizeLimitBytes * share);
@@ -81,6 +82,7 @@ export class SnapshotSchedule {
 
   get isDue(): boolean {
     const { txns, bytes } = this.#log;
+    if (this.#leastShare > 0 && this.#isLongToReplay(this.#leastShare)) return true;
     return bytes > this.#dueBytes || (txns > this.#dueTxns && this.#hasGrown(this.#leastShare));
   }
 
@@ -96,11 +98,11 @@ export class SnapshotSchedule {
   }
 
   #hasGrown(share: number): boolean {
-    const database = this.#database;
-    const { txns, bytes } = this.#log;
-    return (
-      bytes >= share * LOG_SHARE * snapshotBytesOf(database) ||
-      txns >= share * Math.max(MOST_TXNS, database.nodeCount / 4)
-    );
+    return this.#log.bytes >= share * LOG_SHARE * snapshotBytesOf(this.#database) || this.#isLongToReplay(share);
+  }
+
+  #isLongToReplay(share: number): boolean {
+    const { operations, nodeCount } = this.#database;
+    return Math.max(operations, this.#log.txns) >= share * Math.max(MOST_OPERATIONS, nodeCount / 4);
   }
 }

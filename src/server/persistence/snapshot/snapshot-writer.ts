@@ -27,7 +27,17 @@ const SNAPPY_SLICE_BYTES = 128 * 1024;
  * The file is synced after this many bytes, because each sync of the log waits for all earlier writes to the disk. With
  * 8 MB, log syncs waited twice as long.
  */
-const SYNC_EVERY_BYTES = threshold("snapshot sync", 2 ** 20, 500);
+export const SYNC_EVERY_BYTES = threshold("snapshot sync", 2 ** 20, 500);
+
+/** The bytes of a snapshot file before compression. */
+export interface SnapshotContent {
+  readonly zxid: Zxid;
+  /** Whether `next` has returned the last bytes. */
+  readonly ended: boolean;
+  /** null if the bytes so far have become useless. */
+  next(): Job<Buffer[] | null>;
+  close(): void;
+}
 
 export interface SnapshotWriterOptions {
   readonly disk: DiskClient;
@@ -38,7 +48,9 @@ export interface SnapshotWriterOptions {
   readonly compression?: SnapshotCompression;
   /** Whether a leader waits for the file, and no log is written beside it. It is then synced only once, and gzip only wraps it. */
   readonly isUrgent?: boolean;
-  /** Runs after each slice. */
+  /** Default: the database is serialised. */
+  readonly content?: SnapshotContent | undefined;
+  /** Runs between two slices of the database. */
   readonly pause?: (() => Job) | undefined;
   /** Waits until everything in the log up to now is durable. */
   readonly logDurable?: () => Job;
@@ -49,23 +61,22 @@ export interface SnapshotWriterOptions {
  * @returns the zxid in the file's name, after which replay starts; null if the database was emptied meanwhile
  */
 export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null> {
-  const { disk, database, compression = "none", isUrgent, pause, logDurable } = options;
-  const zxid = database.lastProcessedZxid;
+  const { disk, content = new Slices(options), compression = "none", isUrgent, logDurable } = options;
+  const { zxid } = content;
   const temporary = unfinishedSnapshotName(zxid);
-  const slices = new Slices(options);
   const compress = compressor(compression, (plain) =>
     wait((resume) => disk.deflate("snap", temporary, plain, isUrgent ? 0 : 1, resume)),
   );
   let isNamed = false;
   try {
-    for (let offset = 0, synced = 0; !slices.ended; ) {
-      if (slices.source.abandoned) return null;
-      const bytes = yield* compress(slices.next(), slices.ended);
-      const sync = slices.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES.value);
+    for (let offset = 0, synced = 0; !content.ended; ) {
+      const plain = yield* content.next();
+      if (plain === null) return null;
+      const bytes = yield* compress(plain, content.ended);
+      const sync = content.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES.value);
       yield* write(disk, "snap", temporary, offset, bytes, { sync });
       for (const part of bytes) offset += part.length;
       if (sync) synced = offset;
-      if (!slices.ended && pause !== undefined) yield* pause();
     }
     // A follower applies a COMMIT while its own log is still being written, so nodes may show txns that a crash would
     // remove from the log. The snapshot must not get its name before those txns are durable.
@@ -74,14 +85,15 @@ export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null>
     isNamed = true;
     return zxid;
   } finally {
-    slices.source.close();
+    content.close();
     if (!isNamed) yield* failureOf(remove(disk, "snap", temporary));
   }
 }
 
-/** The content of a snapshot file. */
-class Slices {
-  readonly source: TreeSnapshotter;
+class Slices implements SnapshotContent {
+  readonly zxid: Zxid;
+  #hasBegun = false;
+  readonly #source: TreeSnapshotter;
   readonly #options: SnapshotWriterOptions;
   /** What is serialised and has not been returned. */
   #rest = snapshotHeader();
@@ -89,20 +101,28 @@ class Slices {
 
   constructor(options: SnapshotWriterOptions) {
     this.#options = options;
-    this.source = new TreeSnapshotter(options.database);
+    this.zxid = options.database.lastProcessedZxid;
+    this.#source = new TreeSnapshotter(options.database);
   }
 
   get ended(): boolean {
-    return this.source.ended && this.#rest.length === 0;
+    return this.#source.ended && this.#rest.length === 0;
   }
 
-  next(): Buffer[] {
-    const { environment, database, compression } = this.#options;
+  close(): void {
+    this.#source.close();
+  }
+
+  *next(): Job<Buffer[] | null> {
+    const { environment, database, compression, pause } = this.#options;
+    if (this.#hasBegun && pause !== undefined) yield* pause();
+    this.#hasBegun = true;
+    if (this.#source.abandoned) return null;
     const untilMs = environment.monotonicMs() + SLICE_MS;
     const mostBytes = compression === "snappy" ? SNAPPY_SLICE_BYTES : Number.POSITIVE_INFINITY;
     const pieces = [this.#rest];
     let size = this.#rest.length;
-    while (!this.source.ended && size < mostBytes) {
+    while (!this.#source.ended && size < mostBytes) {
       pieces.push(this.#serialise());
       size += pieces.at(-1)!.length;
       if (size >= database.sliceBytes || environment.monotonicMs() >= untilMs) break;
@@ -115,9 +135,9 @@ class Slices {
 
   /** The next nodes, and the trailer with the last of them. */
   #serialise(): Buffer {
-    const part = this.source.next(NODES_AT_A_TIME)!;
+    const part = this.#source.next(NODES_AT_A_TIME)!;
     this.#sum = adler32(this.#sum, part, 0, part.length);
-    return this.source.ended ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())]) : part;
+    return this.#source.ended ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())]) : part;
   }
 
   /** Digest of the tree after the last node was written: from that zxid on, replay has updated every node. */

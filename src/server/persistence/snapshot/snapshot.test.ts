@@ -2,6 +2,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { createTxn, StorageHarness, setDataTxn, treeAfter } from "../../../testing/support/storage-harness.ts";
+import { TreeSnapshotter } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import { readTrailer, snapshotTrailer } from "./snapshot-format.ts";
 
@@ -212,6 +213,30 @@ describe("after a leader's SNAP", () => {
     server.database.lastProcessedZxid = zxid as Zxid;
     server.storage.snapshot("sync");
   }
+
+  test.for([
+    ["none", "keeps up"],
+    ["gzip", "keeps up"],
+    ["snappy", "keeps up"],
+    ["none", "stalls"],
+  ] as const)("a large tree is serialised again only if the disk stalls: %s, %s", ([compression, disk]) => {
+    const [leader, server] = [StorageHarness.fresh(), StorageHarness.fresh({ compression })];
+    const zxid = (disk === "stalls" ? 80 : 5) as Zxid;
+    for (let at = 1; at <= zxid; at++) leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
+    const source = new TreeSnapshotter(leader.database);
+    const tree = server.storage.receive(zxid);
+    const before = server.database.store.snapshotsStarted;
+    while (!source.ended) {
+      tree.push(Buffer.concat([source.next(1)!, Buffer.from(source.ended ? "what follows the tree" : "")]));
+      if (disk === "keeps up") server.settle();
+    }
+    expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
+    server.database.lastProcessedZxid = zxid;
+    server.storage.snapshot("sync");
+    server.settle();
+    expect(server.database.store.snapshotsStarted - before).toBe(disk === "stalls" ? 1 : 0);
+    expect(server.restarted().database.digest).toEqual(leader.database.digest);
+  });
 
   test("gzip spends no time on the snapshot, for which the leader waits", () => {
     const server = StorageHarness.fresh({ compression: "gzip" });

@@ -124,7 +124,7 @@ export class LearnerRole implements Upstream {
   receiveSnapshot(zxid: Zxid): void {
     const { report, state } = this.world;
     report({ level: "info", message: "receiving the leader's tree", data: { zxid: formatZxid(zxid) } });
-    this.connection.receiveSnapshot(state.receive(), zxid);
+    this.connection.receiveSnapshot(state.receive(zxid), zxid);
   }
 
   logHistory(): void {
