@@ -169,7 +169,7 @@ class Resolver {
     // A late request of a session that has moved gets a zxid, but no position in its client's order.
     if (refusal !== null && !isOrderedError(refusal)) return;
     // The client received no answer, and the model would have executed the request.
-    if (refusal !== null && BEYOND_MODEL.has(refusal)) return;
+    if (refusal !== null && BEYOND_MODEL.has(refusal)) return this.#settle(i, Fate.refused, -1);
     this.#op[row] = i;
     if (operations.outcome[i] === Outcome.info) return this.#settle(i, Fate.resolved, zxid);
     if (refusal !== null) return;

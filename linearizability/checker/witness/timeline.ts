@@ -17,6 +17,8 @@ export const Fate = {
   observed: 3,
   /** A write with an unknown result, because logs are missing. */
   unknown: 4,
+  /** A write without an answer that the log shows as refused, for a reason that the model does not know. */
+  refused: 5,
 } as const;
 
 export interface Timeline {
