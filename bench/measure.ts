@@ -2,12 +2,11 @@
  * Puts load on real server processes over real sockets, and reports the results as tables, JSON and a page, with a
  * comparison to another system.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { writeFileSync } from "node:fs";
 import { UsageError } from "../src/cli/command-line.ts";
 import { writeJsonFile } from "../src/cli/json-files.ts";
 import type { MeasureOptions } from "./options.ts";
-import { CHECKOUT, RESULTS } from "./paths.ts";
+import { CHECKOUT, resultFile } from "./paths.ts";
 import { hottest } from "./profile.ts";
 import { goalsOf, goalsTable } from "./report/goals.ts";
 import { clock, Progress } from "./report/progress.ts";
@@ -24,8 +23,7 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const scenarios = chosen(options.set, options.only).filter(({ kind }) => kind === "load" || !options.tls);
   if (scenarios.length === 0) throw new UsageError(`No scenario is named like ${options.only.join(" or ")}.`);
   const date = new Date().toISOString();
-  const out = resolve(options.out ?? join(RESULTS, `${date.replaceAll(":", "-")}.json`));
-  mkdirSync(dirname(out), { recursive: true });
+  const out = resultFile(options.out, date);
   const profileDir = options.profile ? `${out}.profiles` : null;
   const systems = systemsOf(options, profileDir);
   say(systems.map(({ name, title }) => `${name}: ${title}`).join("\n"));
@@ -39,8 +37,9 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const note = generatorNote(measurements, OURS);
   if (note !== "") say(`\n${note}`);
   if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
-  const hasGoals = names[1] === "zookeeper" || options.set === "goals" || options.set === "large";
-  const goalSet = options.tls ? "tls" : options.set === "large" ? "large" : "usual";
+  const hasGoals =
+    (names[1] === "zookeeper" && options.set !== "read-heavy") || options.set === "goals" || options.set === "large";
+  const goalSet = options.tls ? "tls" : options.set === "large" || options.set === "everyday" ? options.set : "usual";
   const goals = hasGoals ? goalsOf(measurements, OURS, "zookeeper", goalSet) : [];
   if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
   await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
@@ -48,7 +47,7 @@ export async function measure(options: MeasureOptions): Promise<number> {
   return Number(process.exitCode ?? 0);
 }
 
-async function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): Promise<void> {
+export async function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): Promise<void> {
   writeJsonFile(BenchResult, out, result, 1);
   const html = out.replace(/(\.json)?$/, ".html");
   const { page } = await import("./report/page.tsx");

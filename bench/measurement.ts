@@ -16,7 +16,7 @@ export function measurementOf(
   { stalls, chartSteps, offeredPerSecond }: SeenByBench,
 ): LoadMeasurement {
   const { seconds, operations, latency, reads, writes, serverCpu, serverMemory, generatorCpu } = outcome;
-  const cpu = serverCpu.reduce((sum, one) => sum + one, 0);
+  const cpu = serverCpu.length === 0 ? Number.NaN : serverCpu.reduce((sum, one) => sum + one, 0);
   return {
     kind: "load",
     scenario,

@@ -1,7 +1,7 @@
 /** The command line of `npm run bench`. */
 
 import { Option } from "@commander-js/extra-typings";
-import { commaList, commandLine, integer, type OptionsOf, positive } from "../src/cli/command-line.ts";
+import { commaList, commandLine, integer, type OptionsOf, positive, UsageError } from "../src/cli/command-line.ts";
 import { SETS, type SetName } from "./scenarios.ts";
 
 /** Compares two revisions side by side. */
@@ -20,6 +20,9 @@ export interface CompareOptions {
 export interface RecordOptions {
   readonly kind: "record";
   readonly revision: string;
+  /** Why it may cost more; "" if it must not. */
+  readonly reason: string;
+  readonly minutes: number;
   readonly dataDir: string | null;
 }
 
@@ -47,9 +50,16 @@ export interface MeasureOptions {
   readonly generatorCheck: boolean;
 }
 
-export type BenchOptions = CompareOptions | RecordOptions | MeasureOptions;
+/** Puts load on servers that run already. */
+export interface ConnectOptions extends Pick<MeasureOptions, "only" | "rounds" | "seconds" | "out"> {
+  readonly kind: "connect";
+  readonly connectString: string;
+}
 
-const MEASURING = ["set", "goals", "only", "peer", "rounds", "seconds", "profile", "tls", "generatorCheck"];
+export type BenchOptions = CompareOptions | ConnectOptions | RecordOptions | MeasureOptions;
+
+const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"];
+const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 /** Less than five minutes including the time that npm and the compiler need. */
 const MINUTES = 4.5;
 
@@ -73,12 +83,19 @@ export const command = commandLine(
       "measure HEAD or this commit for bench/baseline.json, whose newest commit is compared with",
     ).conflicts([...MEASURING, "against", "out", "serverBuild", "plantedSlowdown"]),
   )
+  .option("--reason <text>", "with --record: why the commit may cost more than earlier ones")
   .optionsGroup("To measure speed, with tables and a page with plots:")
   .addOption(
     new Option(
       "--set <name>",
-      "standard takes 5 minutes; large has millions of znodes and watches; wide is everything",
+      "standard takes 5 minutes; everyday has idle servers and clients that wait; read-heavy has curves; large has millions of znodes and watches; wide is everything",
     ).choices(SETS),
+  )
+  .addOption(
+    new Option(
+      "--connect <servers>",
+      "load these running servers to their limit, as in read-heavy, below one new znode that is removed afterwards",
+    ).conflicts([...OWN_SERVERS, "data", "serverBuild", "plantedSlowdown"]),
   )
   .option("--goals", "--set goals")
   .option(
@@ -98,6 +115,8 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
   standard: [2, 1.6],
   wide: [2, 2],
   goals: [3, 3],
+  everyday: [3, 4],
+  "read-heavy": [2, 2],
   large: [3, 4],
   only: [2, 5],
 };
@@ -106,7 +125,14 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
   if (given.record !== undefined)
-    return { kind: "record", revision: given.record === true ? "HEAD" : given.record, dataDir };
+    return {
+      kind: "record",
+      revision: given.record === true ? "HEAD" : given.record,
+      reason: given.reason?.trim() ?? "",
+      minutes: given.minutes,
+      dataDir,
+    };
+  if (given.reason !== undefined) throw new UsageError("--reason needs --record.");
   const common = { out, dataDir, serverBuild, plantedSlowdown };
   if (!MEASURING.some((name) => name in given))
     return { kind: "compare", against: given.against ?? null, minutes: given.minutes, ...common };
@@ -115,5 +141,6 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
   const [defaultRounds, defaultSeconds] = LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
   const { rounds = defaultRounds, seconds = defaultSeconds } = given;
+  if (given.connect !== undefined) return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
   return { kind: "measure", set, only, peer, rounds, seconds, profile, tls, generatorCheck, ...common };
 }

@@ -1,5 +1,6 @@
 /** Files and folders of the bench. */
-import { join } from "node:path";
+import { mkdirSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { inCheckout } from "../src/testing/support/checkout.ts";
 
 export const CHECKOUT = inCheckout(".");
@@ -10,3 +11,10 @@ export const BASELINE = join(CHECKOUT, "bench", "baseline.json");
 export const HISTORY = join(RESULTS, "history.jsonl");
 /** Other revisions, each checked out and built in its own folder. */
 export const REVISIONS = join(RESULTS, "revisions");
+
+/** The file for the results of a run. Creates its directory. */
+export function resultFile(given: string | null, date: string): string {
+  const file = resolve(given ?? join(RESULTS, `${date.replaceAll(":", "-")}.json`));
+  mkdirSync(dirname(file), { recursive: true });
+  return file;
+}

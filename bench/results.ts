@@ -139,6 +139,15 @@ const Change = S.Struct({
 });
 export type Change = typeof Change.Type;
 
+/** One figure beside the recorded commit at which it was lowest (comparison/drift.ts). */
+const Drift = S.Struct({
+  ...Change.pick("name", "change", "error").fields,
+  best: S.String,
+  /** Whether it has grown beyond what the recorded reasons cover. */
+  isUnexplained: S.Boolean,
+});
+export type Drift = typeof Drift.Type;
+
 /** A revision under a read-heavy load (comparison/speed.ts). */
 const Speed = S.Struct({
   revision: S.String,
@@ -156,6 +165,8 @@ export const Comparison = S.Struct({
   now: S.String,
   before: S.String,
   changes: S.Array(Change),
+  /** Empty if the other revision is not the last recorded one. */
+  drifts: S.Array(Drift),
   /** The other revision, then the working tree. */
   speeds: S.Array(Speed),
 });
@@ -171,6 +182,15 @@ export const HistoryEntry = S.Struct({
 });
 export type HistoryEntry = typeof HistoryEntry.Type;
 
+const RecordedCommit = S.Struct({
+  ...Speed.fields,
+  committed: S.String,
+  /** Its costs beside those of the recorded commit before it. A figure that is missing counts as unchanged. */
+  changes: S.Array(Change.pick("name", "change", "error")),
+  /** The figures that have become worse with it, and why that was accepted. */
+  worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), { exact: true }),
+});
+
 /** The recorded commits, oldest first, with full hashes. The last is the one that others are compared with. */
-export const Baseline = S.Struct({ recorded: S.Array(S.Struct({ ...Speed.fields, committed: S.String })) });
+export const Baseline = S.Struct({ recorded: S.Array(RecordedCommit) });
 export type Recorded = (typeof Baseline.Type)["recorded"];

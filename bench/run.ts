@@ -14,7 +14,7 @@ import type { LoadMeasurement, Measurement, Stalls } from "./results.ts";
 import { type EventScenario, type LoadScenario, type Scenario, warmUpOf } from "./scenarios.ts";
 import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 
-const WARM_UP_MS = 600;
+export const WARM_UP_MS = 600;
 /** Warm-up time in ms that is enough for Node. */
 const FIRST_WARM_UP_MS = 3000;
 /** A JVM needs longer, because it compiles code while running. */
@@ -148,7 +148,7 @@ class LoadGroup {
     let stalls: Stalls | null = null;
     let stepsBefore: number | null = null;
     let chartSteps: number | null = null;
-    const ratePerSecond = scenario.ratePerSecond === null ? null : this.#rateOf(scenario, scenario.ratePerSecond);
+    const ratePerSecond = scenario.followsPeer ? this.#rateOf(scenario) : scenario.ratePerSecond;
     const { tls } = this.#options;
     const outcome = await runLoad(
       { kind: "load", ports, pids, tls, work, sessions, outstanding, ratePerSecond, warmUpMs: warmUp, windowMs },
@@ -173,7 +173,7 @@ class LoadGroup {
   }
 
   /** Half of the peer's throughput with the same percentage of reads; without a peer, the scenario's own rate. */
-  #rateOf({ servers, work: { readPercent } }: LoadScenario, otherwise: number): number {
+  #rateOf({ servers, work: { readPercent }, ratePerSecond: otherwise }: LoadScenario): number | null {
     const peer = this.#systems[1];
     if (peer === undefined) return otherwise;
     const most = this.#measured.filter(

@@ -1,8 +1,10 @@
 /** The scenarios of the bench as data. */
 import type { Work, WorkKind } from "./load/requests.ts";
 
-/** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to. large: the sizes and shapes of large deployments. */
-export const SETS = ["standard", "wide", "goals", "large"] as const;
+/** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to.
+ * - everyday: idle servers and clients that wait. read-heavy: by share of reads and by offered load.
+ * - large: the sizes and shapes of large deployments. */
+export const SETS = ["standard", "wide", "goals", "everyday", "read-heavy", "large"] as const;
 export type SetName = (typeof SETS)[number];
 
 interface Common {
@@ -20,6 +22,8 @@ export interface LoadScenario extends Common {
   readonly work: Work;
   /** Fixed rate in requests per second; null: the next request is sent when one is answered. */
   readonly ratePerSecond: number | null;
+  /** Whether half of the peer's throughput replaces that rate. */
+  readonly followsPeer?: true;
 }
 
 export type EventName =
@@ -34,6 +38,7 @@ export type EventName =
   | "observers"
   | "storm"
   | "idle"
+  | "idle-servers"
   | "fan-out"
   | "watches"
   | "failover"
@@ -67,12 +72,15 @@ const GOALS: readonly string[] = [
 /** Scenarios of the standard set in addition to the read percentages. */
 const STANDARD: readonly string[] = ["1-50x1-r100", "1-50x1-r0", "3-1x1-r0", "3-open-r90", "1-multi"];
 const LARGE: readonly string[] = ["1-50x50-r0", "3-60x50-r0", "3-multi7", "3-churn", "1-500x1-r100"];
+const EVERYDAY: readonly string[] = ["3-at1000-r90", "1-50x1-r0", "1-50x50-r0", "3-60x50-r0", "3-churn"];
 
 function setsOf(name: string, standard: boolean): SetName[] {
   const sets: SetName[] = ["wide"];
   if (standard || STANDARD.includes(name)) sets.push("standard");
   if (GOALS.includes(name) || name === "3-open-r90") sets.push("goals");
   if (LARGE.includes(name)) sets.push("large");
+  if (EVERYDAY.includes(name)) sets.push("everyday");
+  if (/^3-(60x50|at\d+)-r/.test(name)) sets.push("read-heavy");
   return sets;
 }
 
@@ -131,7 +139,26 @@ function open(servers: number, readPercent: number): LoadScenario {
   const name = `${servers}-open-r${readPercent}`;
   const what = `${reading(readPercent)} at a fixed load`;
   const scenario = loadScenario(name, what, { servers, sessions: 60, outstanding: 1, readPercent });
-  return { ...scenario, title: `${serversText(servers)}, 60 sessions, ${what}`, ratePerSecond: DEFAULT_RATE };
+  return {
+    ...scenario,
+    title: `${serversText(servers)}, 60 sessions, ${what}`,
+    ratePerSecond: DEFAULT_RATE,
+    followsPeer: true,
+  };
+}
+
+function offered(servers: number, ratePerSecond: number): LoadScenario {
+  const scenario = loadScenario(`${servers}-at${ratePerSecond}-r90`, "", {
+    servers,
+    sessions: 50,
+    outstanding: 1,
+    readPercent: 90,
+  });
+  return {
+    ...scenario,
+    title: `${serversText(servers)}, ${ratePerSecond.toLocaleString("en")} requests/s, 90% reads`,
+    ratePerSecond,
+  };
 }
 
 function event(name: EventName, servers: number, seconds: number, title: string, sets: SetName[]): EventScenario {
@@ -139,6 +166,17 @@ function event(name: EventName, servers: number, seconds: number, title: string,
 }
 
 const READ_FRACTIONS = [100, 99, 90, 50, 0];
+export const LIGHT_RATE = 1000;
+export const LIGHT_LOAD = offered(3, LIGHT_RATE);
+const OFFERED_RATES = [LIGHT_RATE, 2500, 5000, 10_000, 20_000, 40_000];
+
+/** For servers that are not the bench's own. By default they accept 60 connections from one address. */
+export function readHeavy(servers: number): LoadScenario[] {
+  return [
+    ...OFFERED_RATES.map((rate) => offered(servers, rate)),
+    ...READ_FRACTIONS.map((percent) => mixed(servers, 50, 50, percent)),
+  ];
+}
 
 export const SCENARIOS: readonly Scenario[] = [
   ...READ_FRACTIONS.map((percent) => mixed(1, 50, 50, percent, true)),
@@ -166,6 +204,8 @@ export const SCENARIOS: readonly Scenario[] = [
   special("sequential", "sequential creates", 50, 10),
   open(1, 90),
   open(3, 90),
+  ...OFFERED_RATES.map((rate) => offered(3, rate)),
+  event("idle-servers", 3, 55, "3 idle servers", ["everyday"]),
   event("bare-socket", 1, 6, "A bare socket loop in Node: what reads cost the platform", ["standard", "goals"]),
   event("start", 1, 8, "Start of an empty server", ["standard", "goals"]),
   event("storm", 1, 8, "5,000 clients connect", ["standard"]),

@@ -2,15 +2,16 @@
  * `npm run bench` without options, or with `--against`: checks whether the working tree is slower than another
  * revision.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import type { CompareOptions, RecordOptions } from "../options.ts";
-import { BASELINE, CHECKOUT, HISTORY, RESULTS } from "../paths.ts";
+import { BASELINE, CHECKOUT, HISTORY, resultFile } from "../paths.ts";
 import { Baseline, Comparison, thisMachine } from "../results.ts";
 import { revision, zoetrope } from "../systems/system.ts";
 import { compare } from "./compare.ts";
+import { driftsOf, worseFigures } from "./drift.ts";
 import { entryOf, remember } from "./history.ts";
 import { changesTable, conclusionOf } from "./report.ts";
 import { buildRevision } from "./revision.ts";
@@ -46,12 +47,12 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
       doing: (what) => say(`${((performance.now() - beganMs) / 1000).toFixed(0).padStart(4)} s  ${what}`),
     },
   );
-  const { exitCode, text } = conclusionOf(changes);
-  say(`\n${changesTable(changes)}\n\n${text}`);
-  const out = resolve(options.out ?? join(RESULTS, `${date.replaceAll(":", "-")}.json`));
+  const drifts = before.commit === recorded.at(-1)?.revision ? driftsOf(changes, recorded) : [];
+  const { exitCode, text } = conclusionOf(changes, drifts);
+  say(`\n${changesTable(changes, drifts)}\n\n${text}`);
+  const out = resultFile(options.out, date);
   const html = out.replace(/(\.json)?$/, ".html");
-  const comparison = { date, machine: thisMachine(), now: ours.title, before: before.title, changes, speeds };
-  mkdirSync(dirname(out), { recursive: true });
+  const comparison = { date, machine: thisMachine(), now: ours.title, before: before.title, changes, drifts, speeds };
   writeJsonFile(Comparison, out, comparison, 1);
   const { comparisonPage } = await import("./comparison-page.tsx");
   writeFileSync(html, comparisonPage(comparison, recorded));
@@ -60,18 +61,33 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   return exitCode;
 }
 
-/** Adds a commit to the recorded ones, or measures it again. @returns the exit code */
-export async function recordRevision({ revision, dataDir }: RecordOptions): Promise<number> {
+/** Compares a commit with the last recorded one, and makes it the baseline. @returns the exit code */
+export async function recordRevision({ revision, reason, minutes, dataDir }: RecordOptions): Promise<number> {
   const { directory, commit, committed } = buildRevision(revision, say);
-  const speed = await speedOf(zoetrope(directory, { name: "commit", probe: false }), commit, dataDir);
-  if (Number.isNaN(speed.operationsPerSecond + speed.p99Micros))
-    throw new UsageError(`${revision} could not be measured, and is not recorded.`);
-  const others = readJsonFile(Baseline, BASELINE).recorded.filter((it) => it.revision !== commit);
-  const recorded = [...others, { ...speed, committed }].sort((a, b) => a.committed.localeCompare(b.committed));
-  writeJsonFile(Baseline, BASELINE, { recorded });
-  say(`Written: ${BASELINE}. npm run bench compares with ${recorded.at(-1)?.revision.slice(0, 12)} from now on.`);
+  const earlier = readJsonFile(Baseline, BASELINE).recorded.filter((it) => it.revision !== commit);
+  const last = earlier.at(-1);
+  if (last !== undefined && last.committed > committed)
+    throw new UsageError(`${revision} is older than the last recorded commit, ${last.revision.slice(0, 12)}.`);
+  const now = zoetrope(directory, { name: "commit", probe: false });
+  const before = last && zoetrope(buildRevision(last.revision, say).directory, { name: "before", probe: false });
+  const speed = await speedOf(now, commit, dataDir);
+  const measured = before ? await compare({ now, before }, { withinMs: minutes * 60_000, dataDir, doing: say }) : [];
+  say(`\n${changesTable(measured, driftsOf(measured, earlier))}\n`);
+  if (![speed.operationsPerSecond, speed.p99Micros, ...measured.map(({ error }) => error)].every(Number.isFinite))
+    throw new UsageError(`${revision} could not be measured, and is not recorded. --minutes gives it more time.`);
+  const changes = measured.map(({ name, change, error }) => ({ name, change: rounded(change), error: rounded(error) }));
+  const names = worseFigures(changes, earlier);
+  if (names.length > 0 && reason === "") {
+    say(`Not recorded, because these cost more: ${names.join("; ")}. If that is intended, say why with --reason.`);
+    return 1;
+  }
+  const entry = { ...speed, committed, changes, ...(names.length > 0 && { worse: { names, reason } }) };
+  writeJsonFile(Baseline, BASELINE, { recorded: [...earlier, entry] });
+  say(`Written: ${BASELINE}. npm run bench compares with ${commit.slice(0, 12)} from now on.`);
   return 0;
 }
+
+const rounded = (share: number): number => Number(share.toFixed(3));
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);

@@ -6,6 +6,7 @@
 import type { Change } from "../results.ts";
 import { HEADLINES } from "./headlines.ts";
 import { type LookOptions, lookAt, type Measured, type Sides } from "./in-turns.ts";
+import { lookAtLightLoad } from "./light-load.ts";
 import { lookAtStarts } from "./starts.ts";
 import { type Estimate, isSettled, judge, judgeBoth, pooled } from "./statistics.ts";
 
@@ -20,6 +21,7 @@ export interface CompareOptions extends Pick<LookOptions, "dataDir" | "doing"> {
  */
 const FIRST_LOOK_IF_SUSPICIOUS = 0.5;
 const FIRST_LOOK = 0.8;
+const LIGHT_LOAD = 0.2;
 const STARTS = 0.9;
 /** Share of the time after which no further measurement begins. */
 const LAST_LOOK = 0.92;
@@ -28,6 +30,7 @@ export async function compare(sides: Sides, { withinMs, dataDir, doing }: Compar
   const beganMs = performance.now();
   const isBefore = (share: number): boolean => performance.now() < beganMs + share * withinMs;
   const first = { dataDir, doing, isDecided: (estimate: Estimate) => judge(estimate) !== "undecided" };
+  const light = await lookAtLightLoad(sides, { ...first, goesOn: () => isBefore(LIGHT_LOAD) });
   const loads = await lookAt(HEADLINES, sides, {
     ...first,
     goesOn: (known) => isBefore(known.some(isSuspicious) ? FIRST_LOOK_IF_SUSPICIOUS : FIRST_LOOK),
@@ -37,7 +40,7 @@ export async function compare(sides: Sides, { withinMs, dataDir, doing }: Compar
     ...first,
     goesOn: () => isBefore(isLate ? FIRST_LOOK_IF_SUSPICIOUS + (STARTS - FIRST_LOOK) : STARTS),
   });
-  let changes = [...loads, ...starts].map((measured): Change => ({ ...measured, verdict: judge(measured) }));
+  let changes = [...loads, ...light, ...starts].map((measured): Change => ({ ...measured, verdict: judge(measured) }));
   const next = { dataDir, doing, isDecided: isSettled, goesOn: () => isBefore(1) };
   for (let open = changes.filter(({ verdict }) => verdict !== "same"); open.length > 0 && isBefore(LAST_LOOK); ) {
     const names = open.map(({ name }) => name);
@@ -45,6 +48,7 @@ export async function compare(sides: Sides, { withinMs, dataDir, doing }: Compar
     const wanted = HEADLINES.filter(({ name }) => names.includes(name));
     const again = [
       ...(wanted.length === 0 ? [] : await lookAt(wanted, sides, next)),
+      ...(light.some(({ name }) => names.includes(name)) ? await lookAtLightLoad(sides, next) : []),
       ...(starts.some(({ name }) => names.includes(name)) ? await lookAtStarts(sides, next) : []),
     ];
     changes = changes.map((change) => {

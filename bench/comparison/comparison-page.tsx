@@ -3,6 +3,7 @@ import { Figure, Legend, Section, Table } from "../../src/web/report/document.ts
 import { Plot } from "../../src/web/report/plot.ts";
 import { benchDocument } from "../report/page.tsx";
 import type { Change, Comparison, Recorded, Speed } from "../results.ts";
+import { percent } from "./history.ts";
 import { cells, conclusionOf, HEAD } from "./report.ts";
 import { SPEED_LOAD } from "./speed.ts";
 
@@ -11,8 +12,8 @@ const LARGEST = 0.3;
 const COLOURS = { slower: "var(--bad)", faster: "var(--good)", same: "var(--blue)", undecided: "var(--blue)" };
 
 export function comparisonPage(comparison: typeof Comparison.Type, recorded: Recorded): string {
-  const { now, before, changes, speeds } = comparison;
-  const title = conclusionOf(changes).text.split("\n")[0]!;
+  const { now, before, changes, drifts, speeds } = comparison;
+  const title = conclusionOf(changes, drifts).text.split("\n")[0]!;
   const known = changes.filter(({ error }) => Number.isFinite(error));
   return benchDocument(
     { ...comparison, title, about: [`now: ${now}`, `before: ${before}`] },
@@ -25,7 +26,7 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
         <Table
           head={HEAD}
           numbersFrom={1}
-          rows={changes.map((change) => ({ cells: cells(change), class: change.verdict }))}
+          rows={changes.map((change) => ({ cells: cells(change, drifts), class: change.verdict }))}
         />
         <Plot
           width={1200}
@@ -52,7 +53,23 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
           ]}
         />
       </Section>
+      <Reasons recorded={recorded} />
     </>,
+  );
+}
+
+function Reasons({ recorded }: { readonly recorded: Recorded }) {
+  const rows = recorded.flatMap(({ revision, changes, worse }) => {
+    const costs = changes
+      .filter(({ name }) => worse?.names.includes(name))
+      .map(({ name, change }) => <div>{`${name}: ${percent(change)}`}</div>);
+    return worse === undefined ? [] : { cells: [revision.slice(0, 7), costs, worse.reason] };
+  });
+  if (rows.length === 0) return null;
+  return (
+    <Section title="Why costs have grown" note="A commit that is worse becomes the baseline only with a reason.">
+      <Table head={["commit", "beside the commit before", "reason"]} rows={rows} />
+    </Section>
   );
 }
 

@@ -5,7 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
+import { sleep } from "../../linearizability/cluster/until.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
+import { totalCpuSeconds } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
 import { bareSocket } from "../systems/system.ts";
@@ -44,6 +46,18 @@ function figuresOf(load: string, { operations, seconds, serverCpu, generatorCpu 
   ];
 }
 
+/** Until then, V8 collects the garbage of the start. */
+const SETTLING_MS = 35_000;
+const IDLE_SECONDS = 15;
+
+const idleServers: Event = (context) =>
+  withEnsemble({ ...context, system: context.system.unprobed ?? context.system }, { servers: 3 }, async ({ pids }) => {
+    await sleep(SETTLING_MS);
+    const before = totalCpuSeconds(pids);
+    await sleep(IDLE_SECONDS * 1000);
+    return result(context, [figure("CPU per second", ((totalCpuSeconds(pids) - before) / IDLE_SECONDS) * 1000, "ms")]);
+  });
+
 export const EVENTS: Readonly<Record<EventName, Event>> = {
   "bare-socket": bareSocketLoop,
   start,
@@ -57,6 +71,7 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   observers,
   storm,
   idle,
+  "idle-servers": idleServers,
   "fan-out": fanOut,
   watches,
   failover,

@@ -30,6 +30,7 @@ const MICROS_PER_MS = 1000;
 const received = Buffer.allocUnsafe(RECEIVE_BYTES);
 
 export interface LoadSessionOptions {
+  readonly host?: string | undefined;
   readonly port: number;
   readonly tls?: boolean;
   readonly ring: RequestRing;
@@ -63,7 +64,7 @@ export class LoadSession {
   #idle: (() => void) | null = null;
   #failed: (error: Error) => void = () => {};
 
-  private constructor({ port, tls = false, ring, first, outstanding, tally }: LoadSessionOptions) {
+  private constructor({ host = "127.0.0.1", port, tls = false, ring, first, outstanding, tally }: LoadSessionOptions) {
     this.#ring = ring;
     this.#first = first;
     this.#tally = tally;
@@ -73,7 +74,7 @@ export class LoadSession {
       this.#receive(bytes);
       return true;
     };
-    const options = { host: "127.0.0.1", port, noDelay: true, onread: { buffer: received, callback } };
+    const options = { host, port, noDelay: true, onread: { buffer: received, callback } };
     // The server's certificate is not checked, because this does not influence the measured speed.
     this.#socket = tls ? connectTls({ ...options, rejectUnauthorized: false }).setNoDelay(true) : connect(options);
   }

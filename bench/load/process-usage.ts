@@ -17,6 +17,10 @@ export function cpuSeconds(pid: number): number {
   return exact !== null && Math.abs(exact - coarse) <= TICKS_DOUBT_SECONDS ? exact : coarse;
 }
 
+export function totalCpuSeconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+}
+
 /** Nanosecond precision, but only for living threads; null if the kernel does not provide it. */
 function cpuSecondsOfThreads(pid: number): number | null {
   try {

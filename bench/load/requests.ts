@@ -56,6 +56,8 @@ export type WorkKind =
 
 export interface Work extends Mix {
   readonly kind: WorkKind;
+  /** The parent of znodes that somebody else has prepared, in place of `ROOT`. */
+  readonly root?: string;
 }
 
 /** Consecutive frames; frame i extends from `offsets[i]` to `offsets[i + 1]` and has xid i. */
@@ -67,8 +69,8 @@ export interface RequestRing {
   readonly writes: Uint8Array;
 }
 
-export function nodePath(index: number): string {
-  return `${ROOT}/${String(index).padStart(6, "0")}`;
+export function nodePath(index: number, root = ROOT): string {
+  return `${root}/${String(index).padStart(6, "0")}`;
 }
 
 /** Whether each session has its own ring, because it uses its own znodes. */
@@ -77,10 +79,10 @@ export function isPrivate(kind: WorkKind): boolean {
 }
 
 /** The requests of a session, in a pseudo-random order that depends only on its number. */
-export function ringOf({ kind, readPercent, valueBytes, nodes }: Work, session: number): RequestRing {
+export function ringOf({ kind, readPercent, valueBytes, nodes, root }: Work, session: number): RequestRing {
   const random = new Random(session + 1);
   const data = dataOf(valueBytes);
-  const anyPath = () => nodePath(random.below(nodes));
+  const anyPath = () => nodePath(random.below(nodes), root);
   switch (kind) {
     case "mix": {
       const least = readPercent === 100 ? READS_IN_RING : writesInRing(valueBytes);

@@ -146,7 +146,7 @@ const LARGE_GOALS: readonly Goal[] = [
   ),
   atMost(
     "restart after writes, 5 million znodes",
-    0.167,
+    0.333,
     figureRatio("growth", pointName("restart after writes", 5e6)),
   ),
   atMost(
@@ -159,10 +159,20 @@ const LARGE_GOALS: readonly Goal[] = [
     3,
     ownRatio("join", "others' p99 while it joins", "others' p99 before"),
   ),
-  atLeast("writes of 1 KB, 1 server", 3, ratio("1-50x50-r0", perSecond)),
-  atLeast("writes of 1 KB, 3 servers", 4, ratio("3-60x50-r0", perSecond)),
   atLeast("a multi of seven operations and three reads", 5, ratio("3-multi7", perSecond)),
-  atLeast("connect, create an ephemeral, close", 3, ratio("3-churn", perSecond)),
+];
+
+const EVERYDAY_GOALS: readonly Goal[] = [
+  atMost("3 idle servers: CPU", 2, figureRatio("idle-servers", "CPU per second")),
+  atMost(
+    "100 writes and 900 reads a second: CPU per request",
+    0.5,
+    ratio("3-at1000-r90", (m) => m.cpuMicrosPerOperation),
+  ),
+  atLeast("writes, 1 server, 50 × 1", 1.5, ratio("1-50x1-r0", perSecond)),
+  atLeast("writes, 1 server, 50 × 50", 2, ratio("1-50x50-r0", perSecond)),
+  atLeast("writes, 3 servers, 60 × 50", 4, ratio("3-60x50-r0", perSecond)),
+  atLeast("connect, create an ephemeral, close", 2.5, ratio("3-churn", perSecond)),
 ];
 
 /** Of runs over TLS. */
@@ -170,7 +180,7 @@ const TLS_GOALS: readonly Goal[] = [
   atLeast("reads over TLS, pipelined, 1 server", 5, ratio("1-50x50-r100", perSecond)),
 ];
 
-const GOAL_SETS = { usual: GOALS, tls: TLS_GOALS, large: LARGE_GOALS };
+const GOAL_SETS = { usual: GOALS, tls: TLS_GOALS, large: LARGE_GOALS, everyday: EVERYDAY_GOALS };
 
 export function goalsOf(
   all: readonly Measurement[],

@@ -2,7 +2,16 @@
 import type { ComponentChildren } from "preact";
 import { htmlDocument, REPORT_STYLE, Section, Swatch, Table } from "../../src/web/report/document.tsx";
 import type { BenchResult, Machine } from "../results.ts";
-import { CpuPerOperation, colourOf, Failovers, Growth, Latencies, type Run, ThroughputByReads } from "./plots.tsx";
+import {
+  CpuPerOperation,
+  colourOf,
+  Failovers,
+  Growth,
+  Latencies,
+  LatencyByLoad,
+  type Run,
+  ThroughputByReads,
+} from "./plots.tsx";
 import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 
 const STYLE = `${REPORT_STYLE}
@@ -42,6 +51,7 @@ export function page(result: BenchResult & Pick<Run, "scenarios">): string {
     <>
       <Goals goals={result.goals} />
       <ThroughputByReads {...run} />
+      <LatencyByLoad {...run} />
       <Latencies {...run} />
       <Growth {...run} />
       <Failovers {...run} />

@@ -75,6 +75,50 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
   );
 }
 
+/** A system that answers less than this share of the offered load is overloaded. */
+const KEEPS_UP = 0.95;
+
+export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
+  const points = scenarios.flatMap((scenario) => {
+    if (scenario.kind !== "load" || scenario.ratePerSecond === null || scenario.followsPeer) return [];
+    const rate = scenario.ratePerSecond;
+    return systems.flatMap((system) => {
+      const runs = loadsOf(measurements, scenario.name, system);
+      const ms = (rank: "p50" | "p99") => median(runs.map(({ latency }) => latency[rank])) / 1000;
+      const keepsUp = median(runs.map((m) => m.operationsPerSecond)) >= KEEPS_UP * rate;
+      return runs.length === 0 ? [] : { system, rate, keepsUp, p50: ms("p50"), p99: ms("p99") };
+    });
+  });
+  const rates = [...new Set(points.map(({ rate }) => rate))];
+  if (rates.length < 2) return null;
+  const figures = (["p50", "p99"] as const).map((y) => (
+    <Figure caption={y === "p50" ? "Median" : "99th percentile"}>
+      <Plot
+        {...WIDE}
+        width={590}
+        height={320}
+        x={{ type: "log", label: "offered requests per second", ticks: rates, tickFormat: thousands, inset: 12 }}
+        y={{ type: "log", label: "latency (ms)", ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
+        color={{ domain: systems, range: COLOURS }}
+        marks={[
+          line(points, { x: "rate", y, z: "system", stroke: "system", strokeWidth: 2 }),
+          dot(points, { x: "rate", y, fill: "system", title: (it) => `${it.system}: ${duration(it[y] * 1000)}` }),
+          dot(points, { x: "rate", y, stroke: "system", r: 7, filter: (it) => !it.keepsUp }),
+        ]}
+      />
+    </Figure>
+  ));
+  return (
+    <Compared
+      systems={systems}
+      title="Latency by offered load"
+      note="An open loop with 90 % reads of 1 KB: latency counts from when a request was due. A ring marks overload, where latency grows for as long as the load lasts."
+    >
+      <div class="columns">{figures}</div>
+    </Compared>
+  );
+}
+
 /** The scale gives the tail as much space as the middle, as in HdrHistogram's plots. */
 export function Latencies({ scenarios, systems, measurements }: Run) {
   const nines = (percent: number): number => -Math.log10(1 - Math.min(percent, 99.9999) / 100);
@@ -218,7 +262,7 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
     // With one request at a time, other activities of a server would dominate.
     if (scenario.kind !== "load" || scenario.sessions * scenario.outstanding <= 1) return [];
     const runs = systems.map((system) => loadsOf(measurements, scenario.name, system));
-    if (runs.some(({ length }) => length === 0)) return [];
+    if (runs.some(([first]) => !Number.isFinite(first?.cpuMicrosPerOperation))) return [];
     return runs.map((own, i) => ({
       title: scenario.title,
       system: systems[i],

@@ -39,7 +39,7 @@ export class Progress {
       `${thousands(operationsPerSecond)}/s`,
       `p50 ${duration(latency.p50)}`,
       `p99 ${duration(latency.p99)}`,
-      `${cpuMicrosPerOperation.toFixed(1)} µs/op`,
+      ...(Number.isNaN(cpuMicrosPerOperation) ? [] : [`${cpuMicrosPerOperation.toFixed(1)} µs/op`]),
       `load ${(generatorCpuShare * 100).toFixed(0)} %`,
     ];
     if (measurement.dropped > 0) figures.push(`OVERLOADED: ${thousands(measurement.dropped)} requests not sent`);

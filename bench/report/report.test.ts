@@ -68,15 +68,24 @@ test("the page of a comparison shows every figure, also one that could not be me
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
   const speed = { revision: "abcdef0123", machine, operationsPerSecond: 123_456, p50Micros: 700, p99Micros: 4500 };
   const speeds = [speed, { ...speed, revision: "now", p99Micros: Number.NaN }];
-  const recorded = [{ ...speed, operationsPerSecond: 99_000, committed: "2025-12-31T10:00:00.000Z" }];
+  const recorded = [
+    {
+      ...speed,
+      operationsPerSecond: 99_000,
+      committed: "2025-12-31T10:00:00.000Z",
+      changes: [slower],
+      worse: { names: [slower.name], reason: "a good reason" },
+    },
+  ];
+  const drifts = [{ ...slower, change: 1.25, best: "0123456789", isUnexplained: true }];
   const html = comparisonPage(
-    { date: "2026-01-02T03:04", machine, now: "a", before: "b", changes: [slower, unknown], speeds },
+    { date: "2026-01-02T03:04", machine, now: "a", before: "b", changes: [slower, unknown], drifts, speeds },
     recorded,
   );
   for (const text of ["operations per second", "latency (ms)", "abcdef0", "2025-12-31", "99,000", "123,456", ">4.5<"])
     expect(html).toContain(text);
   expect(html).toContain("REGRESSION: &lt;b>reads costs +50.0 % (± 4.0 %)");
-  expect(html).toContain("UNDECIDED");
+  for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) expect(html).toContain(text);
   expect(html).not.toMatch(/NaN|undefined|Infinity|<b>reads/);
 });
 

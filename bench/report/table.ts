@@ -56,7 +56,7 @@ export function eventsOf(all: readonly Measurement[], scenario: string): EventMe
 }
 
 export function cell({ value, show }: Column, runs: readonly LoadMeasurement[]): string {
-  const values = runs.map(value).filter((it) => it !== null);
+  const values = runs.map(value).filter((it): it is number => Number.isFinite(it));
   return values.length === 0 ? "–" : show(median(values));
 }
 

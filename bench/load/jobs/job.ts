@@ -29,6 +29,8 @@ export interface LoadJob extends OnPorts {
   readonly kind: "load";
   /** Server processes whose CPU time and memory are measured at both ends of the window. */
   readonly pids: readonly number[];
+  /** The host of each port; default: this machine. */
+  readonly hosts?: readonly string[];
   readonly tls?: boolean;
   readonly work: Work;
   readonly sessions: number;

@@ -1,6 +1,10 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { execaNode } from "execa";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { Ensemble } from "../../../linearizability/cluster/ensemble.ts";
 import { until } from "../../../linearizability/cluster/until.ts";
+import { connect } from "../../../src/client/index.ts";
 import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
 import { LoadSession } from "../load-session.ts";
@@ -42,6 +46,28 @@ function awaiting(answers: number, whenOpen = (): void => {}): JobContext {
     },
   };
 }
+
+test.for([0, 1])("--connect stays below one znode and leaves nothing, with exit code %i", async (exitCode) => {
+  const chroot = `/own${exitCode}`;
+  await using zk = connect(ensemble.addresses);
+  await zk.create(chroot);
+  const outside = await zk.exists("/");
+  const out = join(ensemble.server(1).dataDir, "bench.json");
+  const options = [
+    "--connect",
+    ensemble.addresses + chroot,
+    "--only=r90",
+    "--rounds=1",
+    "--seconds=0.3",
+    `--out=${out}`,
+  ];
+  const bench = execaNode(inCheckout("build/bench/main.js"), options, { reject: false });
+  await expect.poll(() => zk.getAllChildrenNumber(chroot)).toBe(1001);
+  if (exitCode === 1) bench.kill("SIGINT");
+  expect(await bench).toMatchObject({ exitCode, stderr: "", stdout: expect.not.stringMatching(/NaN|Infinity/) });
+  expect([await zk.getChildren(chroot), await zk.exists("/")]).toEqual([[], outside]);
+  if (exitCode === 0) expect(readFileSync(out.replace(/json$/, "html"), "utf8")).toContain("Latency by offered load");
+});
 
 const KINDS: readonly WorkKind[] = ["mix", "exists", "children", "ephemerals", "sequential", "multi", "sync-read"];
 

@@ -88,7 +88,7 @@ function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortS
   );
 }
 
-function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob, tally: Tally) {
+function openAll({ hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob, tally: Tally) {
   const shared: RequestRing | null = isPrivate(work.kind) ? null : ringOf(work, 0);
   return Promise.all(
     Array.from({ length: sessions }, (_, i) => {
@@ -96,7 +96,7 @@ function openAll({ ports, tls = false, work, sessions, outstanding, ratePerSecon
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
       const limit = ratePerSecond === null ? outstanding : MOST_UNANSWERED;
-      return LoadSession.open({ port, tls, ring, first, outstanding: limit, tally });
+      return LoadSession.open({ host: hosts?.[i % ports.length], port, tls, ring, first, outstanding: limit, tally });
     }),
   );
 }

@@ -5,7 +5,7 @@
 
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
-import { cpuSeconds } from "../process-usage.ts";
+import { totalCpuSeconds } from "../process-usage.ts";
 import { isPrivate, ringOf } from "../requests.ts";
 import type { JobContext, Target, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
 import { newTally } from "./steady.ts";
@@ -34,12 +34,12 @@ async function inTurns(load: TurnsLoad, fail: JobContext["fail"]): Promise<numbe
     const order = sides.map((_, index) => index);
     if (round % 2 === 1) order.reverse();
     for (const index of order) {
-      marks[index]!.push(cpuOf(sides[index]!));
+      marks[index]!.push(totalCpuSeconds(sides[index]!.pids));
       await turn(sides[index]!, load.requests);
     }
   }
   await sleep(TRAILING_MS);
-  for (const [index, side] of sides.entries()) marks[index]!.push(cpuOf(side));
+  for (const [index, side] of sides.entries()) marks[index]!.push(totalCpuSeconds(side.pids));
   await Promise.all(sides.flatMap(({ sessions }) => sessions.map((session) => session.close())));
   const refused = sides.find(({ tally }) => tally.errors > 0);
   if (refused !== undefined) {
@@ -70,9 +70,4 @@ async function open({ work, sessions, requests }: TurnsLoad, target: Target, fai
 async function turn({ sessions }: Side, requests: number): Promise<void> {
   for (const session of sessions) session.start(requests);
   await Promise.all(sessions.map((session) => session.idle()));
-}
-
-/** CPU time used by all servers so far in seconds. */
-function cpuOf({ pids }: Side): number {
-  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
 }

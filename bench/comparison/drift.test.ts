@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { readJsonFile } from "../../src/cli/json-files.ts";
+import { BASELINE } from "../paths.ts";
+import { Baseline, type Recorded } from "../results.ts";
+import { driftsOf, worseFigures } from "./drift.ts";
+
+const { recorded } = readJsonFile(Baseline, BASELINE);
+const by = (change: number) => [{ name: "write", change, error: 0.01 }];
+const history = (...steps: number[]): Recorded =>
+  steps.map((change, at) => ({ ...recorded[0]!, revision: `r${at}`, changes: by(change) }));
+
+test("small steps add up from the best commit on", () => {
+  const drift = { best: "r1", change: expect.closeTo(1.04 ** 3 - 1), isUnexplained: true };
+  expect(driftsOf(by(0.04), history(0, -0.3, 0.04, 0.04))).toMatchObject([drift]);
+  expect(worseFigures(by(0.04), history(0, 0.04, -0.04))).toEqual([]);
+});
+
+test("a reason covers the cost up to its commit, which stays in view", () => {
+  const [first, second, third] = history(0, 0.5, 0.04);
+  const accepted = [first!, { ...second!, worse: { names: ["write"], reason: "checksums" } }, third!];
+  expect(driftsOf(by(0), accepted)).toMatchObject([{ best: "r0", isUnexplained: false }]);
+  expect(worseFigures(by(0.04), accepted)).toEqual(["write"]);
+});
+
+test("each recorded commit that is worse has a reason", () => {
+  for (const [at, { changes, worse }] of recorded.entries())
+    expect(worse?.names ?? []).toEqual(expect.arrayContaining(worseFigures(changes, recorded.slice(0, at))));
+});

@@ -1,0 +1,96 @@
+/** `npm run bench -- --connect`: the read-heavy loads on somebody's own servers. */
+import { randomUUID } from "node:crypto";
+import { UsageError } from "../src/cli/command-line.ts";
+import { parseConnectString } from "../src/client/connection/connect-string.ts";
+import { connect } from "../src/client/index.ts";
+import { messageOf } from "../src/common/errors.ts";
+import { dataOf, nodePath } from "./load/requests.ts";
+import { runLoad } from "./load/run-load.ts";
+import { writeResult } from "./measure.ts";
+import { measurementOf } from "./measurement.ts";
+import type { ConnectOptions } from "./options.ts";
+import { resultFile } from "./paths.ts";
+import { Progress } from "./report/progress.ts";
+import { table } from "./report/table.ts";
+import { type LoadMeasurement, thisMachine } from "./results.ts";
+import { generatorNote, WARM_UP_MS } from "./run.ts";
+import { type LoadScenario, readHeavy } from "./scenarios.ts";
+
+const NAME = "ensemble";
+
+/** @returns the exit code: 1 if it was interrupted, or a load has failed */
+export async function measureRunning(options: ConnectOptions, interrupted: AbortSignal): Promise<number> {
+  const { connectString, only, rounds } = options;
+  const date = new Date().toISOString();
+  const out = resultFile(options.out, date);
+  const root = `/zoetrope-bench-${randomUUID().slice(0, 8)}`;
+  await using tree = await plant(options, root).catch((error: unknown) => {
+    throw error instanceof UsageError
+      ? error
+      : new UsageError(`Cannot create ${root} at ${connectString}: ${messageOf(error)}`);
+  });
+  const { scenarios } = tree;
+  const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
+  const progress = new Progress(runs.length);
+  progress.say(`Loading ${connectString} below ${root}${only.length === 0 ? ", up to the servers' limit" : ""}.`);
+  const measurements: LoadMeasurement[] = [];
+  for (const scenario of runs) {
+    if (interrupted.aborted) break;
+    progress.doing(scenario.title);
+    try {
+      measurements.push(await measureOnce(scenario, root, options));
+    } catch (error) {
+      if (!interrupted.aborted) progress.failed(scenario.title, error as Error);
+      break;
+    }
+    progress.advance(1);
+    progress.load(scenario.title, measurements.at(-1)!);
+  }
+  progress.say(`\n${table(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`);
+  const systems = [{ name: NAME, title: `${connectString}, loaded from the machine above` }];
+  await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals: [] }, scenarios);
+  return measurements.length < runs.length ? 1 : 0;
+}
+
+/** The znodes are ephemeral and their parent is a container, so the servers remove them even if this process is killed. */
+async function plant({ connectString, only }: ConnectOptions, root: string) {
+  const all = readHeavy(parseConnectString(connectString).servers.length);
+  const scenarios = all.filter(({ name }) => only.length === 0 || only.some((part) => name.includes(part)));
+  if (scenarios.length === 0)
+    throw new UsageError(`--only can choose among ${all.map(({ name }) => name).join(", ")}.`);
+  const { nodes, valueBytes } = scenarios[0]!.work;
+  const zk = connect(connectString);
+  const patiently = zk.with({ retry: true, timeoutMs: 30_000 });
+  try {
+    await zk.connected({ timeoutMs: 10_000 });
+    await patiently.create(root, null, { container: true });
+    const data = dataOf(valueBytes);
+    await Promise.all(
+      Array.from({ length: nodes }, (_, at) => patiently.create(nodePath(at, root), data, { ephemeral: true })),
+    );
+  } catch (error) {
+    await zk.close();
+    throw error;
+  }
+  const remove = async (): Promise<void> => {
+    await patiently.deleteAll(root).catch((error: unknown) => {
+      process.stderr.write(`${root} is left to the servers, which remove it after its session: ${messageOf(error)}\n`);
+    });
+    await zk.close();
+  };
+  return { scenarios, [Symbol.asyncDispose]: remove };
+}
+
+async function measureOnce(scenario: LoadScenario, root: string, { connectString, seconds }: ConnectOptions) {
+  const { servers, chroot } = parseConnectString(connectString);
+  const { name, work, sessions, outstanding, ratePerSecond } = scenario;
+  const outcome = await runLoad({
+    kind: "load",
+    ...{ hosts: servers.map(({ host }) => host), ports: servers.map(({ port }) => port), pids: [] },
+    ...{ sessions, outstanding, ratePerSecond, warmUpMs: WARM_UP_MS, windowMs: seconds * 1000 },
+    work: { ...work, root: chroot + root },
+  });
+  if (outcome.errors > 0)
+    throw new Error(`${outcome.errors} requests were answered with an error (${outcome.firstError})`);
+  return measurementOf(name, NAME, outcome, { stalls: null, chartSteps: null, offeredPerSecond: ratePerSecond });
+}
