@@ -29,7 +29,7 @@ const PROJECTS = {
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
-    "src/host/tls/{certificate-stores,same-name-issuer,tls-transport}.test.ts",
+    "src/host/tls/{certificate-stores,peer-certificate,tls-transport}.test.ts",
   ],
   /** Searches, simulations and whatever else is generated from models and charts. */
   models: [

@@ -1,15 +1,21 @@
 /** Stores as keytool and openssl write them: Apache ZooKeeper 3.9 and we admit the same clients with each. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "node:tls";
+import { connect, createServer } from "node:tls";
 import { execa } from "execa";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
 import { apacheLauncher, type ServerKind } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { LiveContext } from "../../src/host/tls/live-context.ts";
+import { TlsTransport } from "../../src/host/tls/tls-transport.ts";
+import { DEFAULTS } from "../../src/server/config/keys/config-keys.ts";
 
 const installed = openssl && referenceClassPath !== null;
 const PASSWORD = "secret";
@@ -17,6 +23,7 @@ const JAVA_8 = "-J-Dkeystore.pkcs12.legacy";
 
 let directory: string;
 const file = (name: string) => join(directory, name);
+const pem = (name: string) => readFileSync(file(`${name}.pem`), "utf8");
 
 /** By name: the files that a client shows, its own first. */
 const CLIENTS: Readonly<Record<string, readonly string[]>> = {
@@ -46,7 +53,6 @@ const keyStore = (store: string, type: string, ...options: string[]) =>
   );
 
 function isAdmitted(port: number, [own, ...chain]: readonly string[]): Promise<boolean> {
-  const pem = (name: string) => readFileSync(file(`${name}.pem`), "utf8");
   const identity = own === undefined ? {} : { key: pem(own), cert: [own, ...chain].map(pem).join("") };
   const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false, ...identity });
   socket.write("srvr");
@@ -58,7 +64,7 @@ function isAdmitted(port: number, [own, ...chain]: readonly string[]): Promise<b
   }).finally(() => socket.destroy());
 }
 
-async function admittedBy(kind: ServerKind, lines: readonly string[]): Promise<string[]> {
+async function admittedBy(kind: ServerKind, lines: readonly string[], clients = CLIENTS): Promise<string[]> {
   const [port] = await freePorts(1);
   const settings = [
     `secureClientPort=${port}`,
@@ -70,8 +76,77 @@ async function admittedBy(kind: ServerKind, lines: readonly string[]): Promise<s
   // Apache opens this port after the other.
   await expect.poll(() => execa("bash", ["-c", `: >/dev/tcp/127.0.0.1/${port}`])).toBeDefined();
   const admitted: string[] = [];
-  for (const [name, files] of Object.entries(CLIENTS)) if (await isAdmitted(port!, files)) admitted.push(name);
+  for (const [name, files] of Object.entries(clients)) if (await isAdmitted(port!, files)) admitted.push(name);
   return admitted;
+}
+
+/** The extensions of a certificate that signs others. */
+const SIGNERS = {
+  authority: ["basicConstraints=CA:TRUE"],
+  "authority-without-keyCertSign": ["basicConstraints=CA:TRUE", "keyUsage=digitalSignature"],
+  "authority-of-depth-0": ["basicConstraints=CA:TRUE,pathlen:0"],
+  keyCertSign: ["keyUsage=digitalSignature,keyCertSign"],
+  "keyCertSign-of-no-authority": ["basicConstraints=CA:FALSE", "keyUsage=digitalSignature,keyCertSign"],
+  netscape: ["nsCertType=sslCA,client,server"],
+  host: ["subjectAltName=DNS:host"],
+  "host-for-mail": ["extendedKeyUsage=emailProtection"],
+};
+
+/** Each kind of signer in each place, with each kind of certificate below it. Writes the trust store `generated.pem`. */
+async function generateChains(): Promise<typeof CLIENTS> {
+  const chains: Record<string, string[]> = {};
+  const make = async (name: string, subject: string, issuer: string | null, extensions: readonly string[]) => {
+    const key = `-config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.pem -out ${name}.pem`;
+    const signer = issuer === null ? "" : ` -CA ${issuer}.pem -CAkey ${issuer}.pem`;
+    const added = extensions.map((it) => ` -addext ${it}`).join("");
+    await execa("openssl", `req -x509 ${key} -subj /CN=${subject}${signer}${added}`.split(" "), { cwd: directory });
+    chains[name] = [name, ...(chains[issuer ?? ""] ?? [])];
+  };
+  const trust = (name: string) => appendFileSync(file("generated.pem"), String(new X509Certificate(pem(name))));
+  for (const name of ["known", "unknown"]) await make(name, name, null, SIGNERS.authority);
+  trust("known");
+  for (const [kind, extensions] of Object.entries(SIGNERS))
+    for (const [place, issuer] of Object.entries({ root: null, listed: "unknown", intermediate: "known" })) {
+      const signer = `${place}.${kind}`;
+      await make(signer, signer, issuer, extensions);
+      if (place !== "intermediate") trust(signer);
+      await make(`${signer}.admin`, "admin", signer, SIGNERS.host);
+      await make(`${signer}.for-mail`, "admin", signer, SIGNERS["host-for-mail"]);
+      await make(`${signer}.namesake`, signer, signer, []);
+      await make(`${signer}.impostor`, signer, null, extensions);
+    }
+  return chains;
+}
+
+/** The names of the chains with which a server is accepted by one of ours that connects to it. */
+async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Promise<string[]> {
+  const settings = { ...DEFAULTS.clientTls, trustStoreLocation, hostnameVerification: false };
+  const context = new LiveContext(settings, "ssl.quorum.", () => {});
+  onTestFinished(() => context.close());
+  const transport = new TlsTransport({
+    context,
+    settings,
+    accepts: "tls",
+    connects: "tls",
+    acceptedHosts: null,
+    report: () => {},
+    called: "",
+  });
+  const reached: string[] = [];
+  for (const [name, files] of Object.entries(chains)) {
+    await using server = createServer({ key: pem(name), cert: files.map(pem).join("") }, (it) =>
+      it.on("error", () => {}).end(),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const socket = transport.connect(
+      "127.0.0.1",
+      (server.address() as AddressInfo).port,
+      () => reached.push(name),
+      () => {},
+    );
+    await new Promise((closed) => socket.on("close", closed));
+  }
+  return reached;
 }
 
 describe.skipIf(!installed)(`whom a server admits${unless(installed, "Apache ZooKeeper 3.9 with openssl")}`, () => {
@@ -108,6 +183,16 @@ describe.skipIf(!installed)(`whom a server admits${unless(installed, "Apache Zoo
   }, 120_000);
 
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  test("generated chains, in both directions", { timeout: 180_000 }, async () => {
+    const chains = await generateChains();
+    const lines = [`ssl.keyStore.location=${file("server.pem")}`, `ssl.trustStore.location=${file("generated.pem")}`];
+    const [ours, theirs] = [await admittedBy("zoetrope", lines, chains), await admittedBy("apache", lines, chains)];
+    expect(ours).toEqual(expect.arrayContaining(["root.authority.admin", "root.authority.namesake", "listed.host"]));
+    expect(await reachedBy(file("generated.pem"), chains)).toEqual(ours);
+    // See docs/deviations.md.
+    expect(ours).toEqual(theirs.filter((name) => !/^intermediate.*namesake$/.test(name)));
+  });
 
   test.each([
     ["one JKS file for both stores", "both.jks", "both.jks", [], OF_THE_ROOT],

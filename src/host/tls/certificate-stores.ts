@@ -1,10 +1,10 @@
 /** Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's TLS. */
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
-import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { identityInJks, isJks, trustedInJks } from "./jks.ts";
+import { trustAnchorsOf } from "./peer-certificate.ts";
 import { identityInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
 
 export interface Certificates {
@@ -69,7 +69,7 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     const bytes = read(trustStoreLocation, key);
     const passwordKey = `${prefix}trustStore.passwordPath`;
     const secret = password(settings.trustStorePassword, settings.trustStorePasswordPath, passwordKey) ?? "";
-    options.ca = trusted(bytes, secret, trustStoreLocation, key).map(withoutExpiry);
+    options.ca = trusted(bytes, secret, trustStoreLocation, key).flatMap(trustAnchorsOf);
     lists.push(...(bytes.toString("latin1").match(REVOCATION_LIST) ?? []));
   }
   if (settings.crl) {
@@ -125,27 +125,6 @@ function inStore<T>(bytes: Buffer, file: string, key: string, read: () => T): T 
         ? `it is encrypted with ${error.message}; convert it`
         : "the password is wrong, or it is neither PEM nor PKCS#12 in DER; other PKCS#12 files can be converted";
     throw unusable(file, key, `${why}: openssl pkcs12 -legacy -nodes -in ${file} -out store.pem`, error);
-  }
-}
-
-/**
- * Java does not look at the dates of a trusted authority, and OpenSSL does. But OpenSSL does not check its signature, so
- * a copy with a later date can stand for it. A peer's own certificate still expires: it no longer equals that copy.
- */
-function withoutExpiry(pem: string): string {
-  const { X509Certificate } = process.getBuiltinModule("node:crypto");
-  try {
-    const { raw, validTo } = new X509Certificate(pem);
-    if (Date.parse(validTo) > Date.now()) return pem;
-    const copy = Buffer.from(raw);
-    // The algorithm and the issuer come before the validity (RFC 5280, 4.1).
-    const validity = derChildren(derChild(readDer(copy), 0)).filter(({ tag }) => tag === DerTag.sequence)[2]!;
-    const { tag, content } = derChild(validity, 1);
-    content.write(tag === DerTag.generalizedTime ? "20491231235959Z" : "491231235959Z");
-    return new X509Certificate(copy).toString();
-  } catch {
-    // OpenSSL ignores what it cannot read.
-    return pem;
   }
 }
 

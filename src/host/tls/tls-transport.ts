@@ -11,7 +11,7 @@ import { sharedBufferServer, type Take } from "../net/shared-receive-buffer.ts";
 import { type Accepted, closeOnError, plain, type Transport } from "../net/transport.ts";
 import { certificateFits, fitsNameOf } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
-import { isSignedByNamesake, SELF_SIGNED } from "./same-name-issuer.ts";
+import { refusalOf } from "./peer-certificate.ts";
 
 /**
  * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so that silent clients
@@ -99,9 +99,8 @@ export class TlsTransport implements Transport {
       port,
       lookup: lookUpServer,
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
-      rejectUnauthorized: true,
-      // The name is checked below, where DNS can be asked.
+      // The certificate and its name are checked below.
+      rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });
     socket.setNoDelay(true).on("error", closeOnError);
@@ -109,6 +108,8 @@ export class TlsTransport implements Transport {
     // Nothing is sent before the check.
     socket.cork();
     socket.once("secureConnect", async () => {
+      const refusal = refusalOf(socket, context.options, "server");
+      if (refusal !== null) return void socket.destroy(new Error(`its certificate is refused: ${refusal}`));
       const [certificate, address] = [socket.getPeerCertificate(), socket.remoteAddress ?? ""];
       const misfit = settings.hostnameVerification ? certificateFits(certificate, [address, host]) : undefined;
       const mayAsk = settings.allowReverseDnsLookup && isIP(host) !== 0;
@@ -262,16 +263,8 @@ class Handshakes {
     const certificate = socket.getPeerCertificate();
     if (certificate?.raw === undefined)
       return clientAuth === "want" ? { certificate: null } : "it showed no certificate (clientAuth=need)";
-    if (!socket.authorized && !this.#isFromNamesake(socket, certificate.raw))
-      return `${subjectOf(certificate)} is refused: ${socket.authorizationError}`;
-    return { certificate: certificate.raw };
-  }
-
-  /** If revocation lists are configured, only OpenSSL's result counts, because only OpenSSL checks them. */
-  #isFromNamesake(socket: TLSSocket, certificate: Buffer): boolean {
-    const { ca, crl } = this.#options.context.options;
-    if (String(socket.authorizationError) !== SELF_SIGNED || crl !== undefined) return false;
-    return isSignedByNamesake(certificate, ca as readonly string[], Date.now());
+    const refusal = refusalOf(socket, this.#options.context.options, "client");
+    return refusal === null ? { certificate: certificate.raw } : `${subjectOf(certificate)} is refused: ${refusal}`;
   }
 
   #refuse(socket: Socket, reason: string): void {

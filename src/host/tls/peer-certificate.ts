@@ -1,0 +1,85 @@
+/**
+ * Whether the other side's certificate is trusted, for connections in both directions. OpenSSL verifies the chain, and
+ * this corrects it where Java's PKIXValidator decides otherwise.
+ */
+import type { X509Certificate } from "node:crypto";
+import type { SecureContextOptions, TLSSocket } from "node:tls";
+import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
+
+/** Extended key usages (RFC 5280, 4.2.1.12). */
+const USAGES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
+/** What `openssl x509 -addreject anyExtendedKeyUsage` appends to a certificate. */
+const REJECTED_FOR_ANY_USE = Buffer.from("3008a0060604551d2500", "hex");
+/** OpenSSL's error for a certificate with its issuer's name, unless it finds another problem later, such as the date. */
+const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
+
+const parsed = (certificate: string | Buffer): X509Certificate =>
+  new (process.getBuiltinModule("node:crypto").X509Certificate)(certificate);
+
+/** What OpenSSL gets for a certificate of the trust store: nothing if it cannot be read. */
+export function trustAnchorsOf(pem: string): string[] {
+  try {
+    const certificate = parsed(pem);
+    return [isAuthority(certificate) ? withoutExpiry(certificate) : unableToSign(certificate)];
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * @param options those of the socket, whose `ca` comes from `trustAnchorsOf`
+ * @param peer the other side's part in the handshake
+ * @returns OpenSSL's code for why the certificate is refused; null if it is trusted
+ */
+export function refusalOf(
+  socket: TLSSocket,
+  { ca, crl }: SecureContextOptions,
+  peer: keyof typeof USAGES,
+): string | null {
+  if (socket.authorized) return null;
+  const error = String(socket.authorizationError);
+  const raw = socket.getPeerCertificate()?.raw;
+  // Only OpenSSL checks revocation lists.
+  if (raw === undefined || crl !== undefined) return error;
+  const certificate = parsed(raw);
+  const trusted = ca as readonly string[];
+  const authorities = trusted.filter((pem) => pem.startsWith("-----BEGIN CERTIFICATE"));
+  const isSignedBy = (issuer: X509Certificate): boolean =>
+    issuer.subject === certificate.issuer && certificate.verify(issuer.publicKey);
+  const isListed = trusted.includes(unableToSign(certificate));
+  if (!isListed && !(error === SELF_SIGNED && authorities.map(parsed).some(isSignedBy))) return error;
+  if (!(Date.now() <= Date.parse(certificate.validTo))) return "CERT_HAS_EXPIRED";
+  if (!(Date.now() >= Date.parse(certificate.validFrom))) return "CERT_NOT_YET_VALID";
+  return !isListed && certificate.keyUsage?.includes(USAGES[peer]) === false ? "INVALID_PURPOSE" : null;
+}
+
+/** Version 1 has no basicConstraints, so there a certificate that has signed itself is an authority. */
+function isAuthority(certificate: X509Certificate): boolean {
+  const isVersion1 = derChildren(derChild(readDer(certificate.raw), 0))[0]?.tag !== DerTag.context0;
+  return certificate.ca || (isVersion1 && certificate.verify(certificate.publicKey));
+}
+
+/**
+ * OpenSSL lets a trusted certificate sign others if it only has keyCertSign or a Netscape type, so its owner could take
+ * any name. It cannot be left out, because Java's clients choose their certificate by the names that the server trusts.
+ */
+function unableToSign({ raw }: X509Certificate): string {
+  const lines = Buffer.concat([raw, REJECTED_FOR_ANY_USE])
+    .toString("base64")
+    .replace(/.{1,64}/g, "$&\n");
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+}
+
+/**
+ * Java does not look at the dates of a trusted authority, and OpenSSL does. But OpenSSL does not check its signature, so
+ * a copy with a later date can stand for it.
+ */
+function withoutExpiry(authority: X509Certificate): string {
+  if (Date.parse(authority.validTo) > Date.now()) return authority.toString();
+  const copy = Buffer.from(authority.raw);
+  // The algorithm and the issuer come before the validity (RFC 5280, 4.1).
+  const validity = derChildren(derChild(readDer(copy), 0)).filter(({ tag }) => tag === DerTag.sequence)[2]!;
+  const { tag, content } = derChild(validity, 1);
+  content.write(tag === DerTag.generalizedTime ? "20491231235959Z" : "491231235959Z");
+  return parsed(copy).toString();
+}
