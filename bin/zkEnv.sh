@@ -14,7 +14,7 @@ done
 ZOOCFG="${ZOOCFG:-zoo.cfg}"
 case "$ZOOCFG" in /*) ;; *) ZOOCFG="${ZOOCFGDIR}/${ZOOCFG}" ;; esac
 # In a container, a command that did not come through the entry point finds the configuration that the server has.
-if [ -e "$ZOETROPE_CONFIG_LINK" ] && [ "$ZOOCFG" = /conf/zoo.cfg ]; then
+if [ -e "$ZOETROPE_CONFIG_LINK" ] && [[ "${ZOOCFG#"$ZOOKEEPER_PREFIX"}" =~ ^/(conf|etc/zookeeper)/zoo.cfg$ ]]; then
   ZOOCFG="$(readlink "$ZOETROPE_CONFIG_LINK")"
   for file in "${ZOOCFG%/*}/zoo_jaas.conf" /dev/shm/zoetrope/zoo_jaas.conf; do
     if [ -r "$file" ]; then CLIENT_JVMFLAGS="-Djava.security.auth.login.config=$file $CLIENT_JVMFLAGS"; fi

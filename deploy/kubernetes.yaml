@@ -1,4 +1,6 @@
-# Three servers: kubectl apply -f deploy/kubernetes.yaml. Clients connect to zoetrope:2181.
+# Three servers on three nodes. Clients connect to zoetrope:2181.
+#   kubectl create secret generic zoetrope --from-literal=session-secret="$(openssl rand -hex 32)"
+#   kubectl apply -f deploy/kubernetes.yaml
 apiVersion: v1
 kind: Service
 metadata: { name: zoetrope, labels: { app: zoetrope } }
@@ -38,10 +40,23 @@ spec:
   template:
     metadata: { labels: { app: zoetrope } }
     spec:
-      securityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      automountServiceAccountToken: false
+      securityContext:
+        { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+      # Two servers on one node would lose the quorum together. Remove this for a trial on fewer nodes.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: zoetrope } } }
+      volumes:
+        - { name: secret, secret: { secretName: zoetrope, defaultMode: 0440 } }
       containers:
         - name: zoetrope
           image: zoetrope
+          imagePullPolicy: IfNotPresent
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          # See docs/guide/sizing.md. A limit on the CPU would pause the server.
+          resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
           # The number of the pod, counted from 1, is the server's id.
           command:
             [
@@ -61,6 +76,8 @@ spec:
             - name: ZOO_CFG_EXTRA
               value: >-
                 quorumListenOnAllIPs=true
+                autopurge.purgeInterval=1
+                zoetrope.sessionSecretFile=/secret/session-secret
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
           ports:
             - { name: client, containerPort: 2181 }
@@ -73,6 +90,7 @@ spec:
             { httpGet: { path: /livez, port: admin }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: secret, mountPath: /secret, readOnly: true }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

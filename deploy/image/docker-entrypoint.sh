@@ -3,7 +3,7 @@
 set -e
 case "$(basename -- "${1:-zkServer.sh}") $2" in
   # These prepare by themselves.
-  "run.sh "* | "run "* | "launch "* | "zookeeper-server-start "* | "entrypoint.sh "* | "docker-entrypoint.sh "*) exec "$@" ;;
+  "run.sh "* | "entrypoint.sh "* | "docker-entrypoint.sh "*) exec "$@" ;;
   "zkServer.sh start"* | "zkServer.sh ") prepared="$(zoetrope container)" ;;
   *) prepared="$(zoetrope container --only-official)" ;;
 esac

@@ -1,32 +1,47 @@
 #!/usr/bin/env bash
-# lay-out.sh PACKAGE: creates the files of the image, at the paths that the official image, Bitnami's, Confluent's and
-# Stackable's use. PACKAGE is Zoetrope's folder.
+# lay-out.sh TARGET: creates the files of one target of the Containerfile, at the paths that its original uses.
 set -e
-package="$1" here="$(dirname "$(readlink -f "$0")")"
+package="$(npm root --global)/zoetrope" here="$(dirname "$(readlink -f "$0")")"
 
 # A container may run as any user.
-writable="/conf /data /datalog /logs /bitnami/zookeeper /bitnami/zookeeper/data /opt/bitnami/zookeeper/conf /etc/kafka
-  /var/lib/zookeeper/data /var/lib/zookeeper/log"
-mkdir -p $writable /opt/bitnami/scripts/zookeeper /etc/confluent/docker /stackable
-chmod 777 $writable
+writable() { mkdir -p "$@" && chmod 777 "$@"; }
+tools() { for tool in "$@"; do command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/bin/$tool"; done; }
 
-for command in zkServer.sh zkCli.sh zoetrope; do ln -sfn "$package/bin/$command" "/usr/local/bin/$command"; done
-for tool in zookeeper-server-start zookeeper-shell cub keytool; do
-  command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/bin/$tool"
-done
-install "$here/docker-entrypoint.sh" /docker-entrypoint.sh
+for command in zkServer.sh zkCli.sh zkCleanup.sh zoetrope; do ln -sfn "$package/bin/$command" "/usr/local/bin/$command"; done
+tools keytool
 
-ln -sfn "$package/bin" /opt/bitnami/zookeeper/bin
-install "$here/bitnami-healthcheck.sh" /opt/bitnami/scripts/zookeeper/healthcheck.sh
-for folder in "" /opt/bitnami/scripts/zookeeper; do
-  ln -sfn /docker-entrypoint.sh "$folder/entrypoint.sh"
-  install "$here/start-as.sh" "$folder/run.sh"
-done
-
-for script in run configure launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
-# `configure` does its work.
-install /bin/true /etc/confluent/docker/ensure
-# Commands append settings to a template there.
-chmod 1777 /etc/confluent/docker
-
-ln -sfn "$package" /stackable/zookeeper
+case "$1" in
+  official)
+    useradd --uid 1000 --non-unique --no-create-home zookeeper
+    writable /conf /data /datalog /logs
+    chown 1000:1000 /conf /data /datalog /logs
+    mkdir /apache-zookeeper-bin
+    ln -s "$package/bin" /apache-zookeeper-bin/bin
+    install "$here/docker-entrypoint.sh" /docker-entrypoint.sh
+    ;;
+  bitnami)
+    scripts=/opt/bitnami/scripts/zookeeper
+    writable /bitnami/zookeeper /bitnami/zookeeper/data /opt/bitnami/zookeeper/conf
+    ln -s "$package/bin" /opt/bitnami/zookeeper/bin
+    ln -s /opt/bitnami/zookeeper/conf "$package/conf"
+    install -D "$here/bitnami-healthcheck.sh" $scripts/healthcheck.sh
+    install "$here/docker-entrypoint.sh" $scripts/entrypoint.sh
+    install "$here/start-as.sh" $scripts/run.sh
+    ln -s $scripts/entrypoint.sh $scripts/run.sh /
+    ;;
+  confluent)
+    useradd --uid 1000 --non-unique --no-create-home appuser
+    # Commands append settings to a template in /etc/confluent/docker.
+    writable /etc/kafka /etc/zookeeper/secrets /etc/confluent/docker /var/lib/zookeeper/data /var/lib/zookeeper/log /home/appuser
+    chmod +t /etc/confluent/docker
+    tools zookeeper-server-start zookeeper-shell cub
+    for script in run configure launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
+    # `configure` does its work.
+    install /bin/true /etc/confluent/docker/ensure
+    ;;
+  stackable)
+    mkdir /stackable
+    ln -s "$package" /stackable/zookeeper
+    ;;
+  *) echo "Usage: lay-out.sh official|bitnami|confluent|stackable" >&2 && exit 2 ;;
+esac

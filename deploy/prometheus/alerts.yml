@@ -1,6 +1,6 @@
 # Alerts for Prometheus. The first group has the conditions of Apache ZooKeeper's own alert rules, and one more, and works with both
-# kinds of servers; the second uses metrics that only Zoetrope has. `npm run tool -- alerts` tests with a real Prometheus
-# that each alert fires.
+# kinds of servers; the second uses metrics that only Zoetrope has.
+# Servers with the same labels job, namespace, service and ensemble count as one ensemble. Labels may be missing.
 groups:
   - name: zookeeper
     rules:
@@ -10,12 +10,14 @@ groups:
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} cannot be scraped" }
       - alert: NoLeader
-        expr: absent(leader_uptime)
+        expr: >-
+          count by (job, namespace, service, ensemble) (last_over_time(quorum_size[1h]))
+          unless count by (job, namespace, service, ensemble) (leader_uptime)
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "Nobody leads: no write is possible" }
       - alert: TwoLeaders
-        expr: count(leader_uptime) > 1
+        expr: count by (job, namespace, service, ensemble) (leader_uptime) > 1
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $value }} servers say that they lead" }

@@ -42,6 +42,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "show the nodes that differ between two directories or snapshots",
     async () => (await dataCommands()).compareCommand,
   ],
+  purge: ["remove old snapshots and logs", async () => (await dataCommands()).purgeCommand],
   cut: ["remove the damaged end of a history", async () => (await dataCommands()).cutCommand],
   salvage: ["bring an ensemble back from its best copy", async () => (await dataCommands()).salvageCommand],
   container: [

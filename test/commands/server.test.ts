@@ -29,7 +29,7 @@ test("SIGTERM ends the server cleanly, and it can be restarted with the same dat
   const server = ensemble.servers[0]!;
   expect(await server.stop()).toBe(0);
   expect(server.log).toMatch(line("INFO", "Zoetrope \\S+ starts server=0 voters=\\[\\] config=\\S+/zoo.cfg pid=\\d+"));
-  expect(server.log).toMatch(line("INFO", "clientPort listens host=127.0.0.1 port=\\d+"));
+  expect(server.log).toMatch(line("INFO", "binding to port /127.0.0.1:\\d+ setting=clientPort"));
   expect(server.log).toMatch(line("INFO", "the server stops reason=SIGTERM"));
   server.start();
   expect(await server.serves()).toBe("standalone");

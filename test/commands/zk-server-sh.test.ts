@@ -2,13 +2,32 @@
  * `zkServer.sh start` and `stop` use a pid file, which remains after a crash; its pid may belong to another process by
  * then.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+test("zkCleanup.sh keeps the newest snapshots of a running server, and all of its data", async () => {
+  await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=20"] });
+  const { dataDir } = ensemble.server(1);
+  const snapshots = () => readdirSync(join(dataDir, "version-2")).filter((name) => /^snapshot\.\w+$/.test(name));
+  const cleanUp = (count: string) =>
+    execa(inCheckout("bin/zkCleanup.sh"), ["-n", count], { env: { ZOOCFGDIR: dataDir } });
+  await using zk = connect(ensemble.addresses);
+  let created = 0;
+  while (snapshots().length < 7) await zk.create(`/kept/${created++}`, "", { parents: true });
+  await expect(cleanUp("2")).rejects.toMatchObject({ exitCode: 2 });
+  await cleanUp("4");
+  expect(snapshots()).toHaveLength(4);
+  await ensemble.killAll();
+  ensemble.startAll();
+  expect(await zk.with({ retry: true }).getChildren("/kept")).toHaveLength(created);
+});
 
 test("a stale pid file does not prevent a start, and stop does not kill the process that now has that pid", {
   timeout: 60_000,

@@ -12,22 +12,22 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { until } from "../../linearizability/cluster/until.ts";
 import type { ContainerSpec, Mount } from "./descriptions.ts";
-import type { Image } from "./image.ts";
+import type { Image, Images } from "./image.ts";
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 const addressOf = (at: number): string => `10.0.0.${at + 1}`;
 
 export class Deployment implements AsyncDisposable {
   containers: Container[] = [];
-  readonly #image: Image;
+  readonly #images: Images;
   readonly #directory: string;
   readonly #namespaces: string[] = [];
 
-  constructor(image: Image, parent: string) {
-    this.#image = image;
+  constructor(images: Images, parent: string) {
+    this.#images = images;
     this.#directory = mkdtempSync(join(parent, "deployment-"));
   }
 
@@ -40,7 +40,8 @@ export class Deployment implements AsyncDisposable {
     );
     this.containers = specs.map((spec, at) => {
       const home = mkdtempSync(join(this.#directory, "container-"));
-      const anonymous = Object.keys(this.#image.Volumes)
+      const image = this.#images[spec.target];
+      const anonymous = Object.keys(image.Volumes)
         .filter((path) => !spec.mounts.some((mount) => mount.at === path))
         .map((path) => {
           const from = createHash("sha256")
@@ -48,8 +49,8 @@ export class Deployment implements AsyncDisposable {
             .digest("hex");
           return { at: path, from, isReadOnly: false };
         });
-      const mounts = [...spec.mounts, ...anonymous].map((mount) => ({ ...mount, from: this.#sourceOf(mount) }));
-      return new Container(this.#image, { ...spec, mounts }, home, this.#namespaces[at + 1]!, hosts);
+      const mounts = [...spec.mounts, ...anonymous].map((mount) => ({ ...mount, from: this.#sourceOf(mount, image) }));
+      return new Container(image, { ...spec, mounts }, home, this.#namespaces[at + 1]!, hosts);
     });
   }
 
@@ -67,15 +68,14 @@ export class Deployment implements AsyncDisposable {
     for (const name of this.#namespaces) await execa("ip", ["netns", "delete", name]);
   }
 
-  #sourceOf({ from, at, group }: Mount): string {
+  #sourceOf({ from, at, group }: Mount, image: Image): string {
     const source = isAbsolute(from) ? from : this.volume(from);
     if (existsSync(source)) return source;
     mkdirSync(source);
-    if (group !== undefined) chownSync(source, 0, group);
-    chmodSync(
-      source,
-      group === undefined ? (statSync(join(this.#image.root, at), { throwIfNoEntry: false })?.mode ?? 0o755) : 0o2775,
-    );
+    if (group !== undefined) {
+      chownSync(source, 0, group);
+      chmodSync(source, 0o2775);
+    } else if (existsSync(join(image.root, at))) execaSync("cp", ["-aT", join(image.root, at), source]);
     return source;
   }
 
@@ -110,7 +110,7 @@ export class Container {
       "/usr/bin/setpriv",
       `--reuid=${uid}`,
       `--regid=${gid}`,
-      "--clear-groups",
+      `--groups=${[gid, ...spec.mounts.flatMap(({ group }) => group ?? [])]}`,
       "/usr/bin/env",
       "-i",
       "-C",

@@ -11,7 +11,7 @@ import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { type Container, Deployment } from "./deployment.ts";
 import { type ContainerSpec, composeFile, statefulSet } from "./descriptions.ts";
-import { buildImage, canRunContainers, type Image } from "./image.ts";
+import { buildImages, canRunContainers, type Images, type Target } from "./image.ts";
 
 const file = (name: string) => inCheckout(`test/deployments/files/${name}`);
 const shell = (container: Container | undefined, ...args: string[]) => container!.exec("zkCli.sh", ...args);
@@ -19,18 +19,18 @@ const anonymously = (container: Container | undefined, ...args: string[]) =>
   container!.exec("zoetrope", "cli", ...args);
 
 /** One container with these variables, and named volumes at these paths. */
-function single(env: ContainerSpec["env"], ...volumes: string[]): ContainerSpec {
+function single(target: Target, env: ContainerSpec["env"], ...volumes: string[]): ContainerSpec {
   const mounts = volumes.map((at) => ({ at, from: at.replaceAll("/", "-"), isReadOnly: false }));
-  return { ...composeFile(file("official-mounted.yaml"))[0]!, env, mounts, probes: [] };
+  return { ...composeFile(file("official-mounted.yaml"))[0]!, target, env, mounts, probes: [] };
 }
 
 describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout: 180_000 }, () => {
   let directory: string;
-  let image: Image;
+  let images: Images;
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
-    image = await buildImage(directory);
+    images = await buildImages(directory);
   }, 600_000);
 
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -40,6 +40,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     await deployment.replace(specs);
     await deployment.ready();
     expect(await shell(deployment.containers[0], ...server, "create", "/kept", "before")).toMatchObject({ ok: true });
+    expect(await deployment.containers[0]!.exec("zkCleanup.sh", "-n", "3")).toMatchObject({ ok: true });
     await deployment.replace(specs);
     await deployment.ready();
     expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain("before");
@@ -50,15 +51,16 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
 
   test.each([
     ["our manifest", () => statefulSet(inCheckout("deploy/kubernetes.yaml"))],
+    ["a manifest with its own command and volume", () => statefulSet(file("own-command.yaml"))],
     ["the official image", () => composeFile(file("official.yaml"))],
     ["the official image with mounted settings", () => composeFile(file("official-mounted.yaml"))],
   ])("%s keeps its data", async (_, specs) => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     await survives(deployment, specs());
   });
 
   test("Bitnami's image keeps its data, and keeps out who does not log in", async () => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     await survives(deployment, composeFile(file("bitnami.yaml")));
     const [first] = deployment.containers;
     expect(await anonymously(first, "get", "/kept")).toMatchObject({ ok: false });
@@ -66,9 +68,9 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("with ALLOW_ANONYMOUS_LOGIN beside ZOO_ENABLE_AUTH, the ACL of the root keeps them out", async () => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann", ZOO_SERVER_PASSWORDS: "secret" };
-    await deployment.replace([single({ ...logins, ALLOW_ANONYMOUS_LOGIN: "yes" })]);
+    await deployment.replace([single("bitnami", { ...logins, ALLOW_ANONYMOUS_LOGIN: "yes" })]);
     await deployment.ready();
     await expect
       .poll(async () => (await anonymously(deployment.containers[0], "ls", "/")).output)
@@ -76,7 +78,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("Confluent's image keeps its data, its port and its users", async () => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     await survives(deployment, composeFile(file("confluent.yaml")), "-server", "localhost:32181");
     const options = "KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/client.conf";
     const script = `grep Client /etc/kafka/secrets/jaas.conf >/tmp/client.conf; ${options} zookeeper-shell localhost:32181 whoami`;
@@ -84,7 +86,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test.each(["1001:1001", "0:0"])("Bitnami's chart serves an existing volume as user %s", async (user) => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     const data = join(deployment.volume("data-zk-0"), "data");
     {
       await using before = await startEnsemble({ servers: 1, kind: apacheClassPath === null ? "zoetrope" : "apache" });
@@ -104,10 +106,11 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("Bitnami's chart makes its stores with openssl and keytool, and serves with TLS", async () => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     const certificates = deployment.volume("-certs");
     mkdirSync(certificates);
     new Authority(certificates, "ca").issue("tls", "/CN=zk", { hosts: "DNS:localhost" });
+    await execa("chown", ["-R", "1001", certificates]);
     const stores = {
       KEYSTORE_FILE: "/tmp/key.jks",
       KEYSTORE_PASSWORD: "secret",
@@ -120,7 +123,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       keytool -import -file /certs/ca.pem -keystore /tmp/trust.jks -noprompt
       chmod a+r /tmp/*.jks; exec /entrypoint.sh /run.sh`;
     await deployment.replace([
-      { ...single({ ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, "/certs"), entrypoint: ["bash", "-ec", script] },
+      { ...single("bitnami", { ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, "/certs"), entrypoint: ["bash", "-ec", script] },
     ]);
     await deployment.ready();
     const ask = async (options: string) =>
@@ -136,57 +139,69 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("Stackable's operator starts the server with its own command", async () => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     const [mounted] = composeFile(file("official-mounted.yaml"));
-    const entrypoint = ["bash", "-c", "cd /stackable/zookeeper; exec bin/zkServer.sh start-foreground /conf/zoo.cfg"];
+    const mounts = mounted!.mounts.map((mount) => ({ ...mount, group: 1000 }));
+    const entrypoint = ["bash", "-c", "exec bin/zkServer.sh start-foreground /conf/zoo.cfg"];
     await deployment.replace([
-      { ...mounted!, user: "1000", entrypoint, env: { SERVER_JVMFLAGS: "-javaagent:/jmx.jar=9505" } },
+      {
+        ...mounted!,
+        target: "stackable",
+        user: "1000:1000",
+        mounts,
+        entrypoint,
+        env: { SERVER_JVMFLAGS: "-javaagent:/jmx.jar=9505" },
+      },
     ]);
-    await deployment.ready();
+    await expect.poll(() => shell(deployment.containers[0], "create", "/node")).toMatchObject({ ok: true });
     expect(deployment.containers[0]!.log).toContain("are for Java, and have no effect: -javaagent:/jmx.jar.");
   });
 
   const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
   const [PROTECT, CONF] = ["sessionRequireClientSASLAuth=true", "/opt/bitnami/zookeeper/conf"];
-  const cfg = `dataDir=/data\nclientPort=2181\n${PROTECT}`;
+  const cfg = `dataDir=/tmp/data\nclientPort=2181\n${PROTECT}`;
   const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
   const inShell = (script: string) => ({ command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`] });
   test.each<[string, Partial<ContainerSpec>, Record<string, string>]>([
-    [
-      "Bitnami's zoo.cfg with the official image's dataDir",
-      { env: { ALLOW_ANONYMOUS_LOGIN: "yes" } },
-      { [`${CONF}/zoo.cfg`]: cfg },
-    ],
+    ["Bitnami's zoo.cfg", { target: "bitnami", env: { ALLOW_ANONYMOUS_LOGIN: "yes" } }, { [`${CONF}/zoo.cfg`]: cfg }],
     [
       "a zoo.cfg that --config names",
       { command: ["bin/zkServer.sh", "--config", "/zk", "start-foreground"] },
       { "/zk/zoo.cfg": cfg },
     ],
     ["JAVA_TOOL_OPTIONS", { env: { JAVA_TOOL_OPTIONS: `-Dzookeeper.${PROTECT}` } }, {}],
-    ["KAFKA_JMX_OPTS", { env: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } }, {}],
+    ["KAFKA_JMX_OPTS", { target: "confluent", env: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } }, {}],
     [
       "ZOO_ENABLE_AUTH beside a java.env",
-      { env: { ...logins, ZOO_SERVER_PASSWORDS: "a" } },
+      { target: "bitnami", env: { ...logins, ZOO_SERVER_PASSWORDS: "a" } },
       { [`${CONF}/java.env`]: "JVMFLAGS=; SERVER_JVMFLAGS=" },
     ],
     [
       "a line added after configure",
-      { env: confluent, ...inShell(`./configure; echo ${PROTECT} >>/etc/kafka/zookeeper.properties; exec ./launch`) },
+      {
+        target: "confluent",
+        env: confluent,
+        ...inShell(`./configure; echo ${PROTECT} >>/etc/kafka/zookeeper.properties; exec ./launch`),
+      },
       {},
     ],
     [
       "a line added to the template",
-      { env: confluent, ...inShell(`echo ${PROTECT} >>zookeeper.properties.template; exec ./run`) },
+      {
+        target: "confluent",
+        env: confluent,
+        ...inShell(`echo ${PROTECT} >>zookeeper.properties.template; exec ./run`),
+      },
       {},
     ],
   ])("%s keeps clients out, also at the second start", async (_, more, files) => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     const mounts = Object.entries(files).map(([at, text]) => {
       writeFileSync(deployment.volume("file"), text);
       return { at, from: deployment.volume("file"), isReadOnly: true };
     });
     for (const _ of [1, 2]) {
-      await deployment.replace([{ ...single({}), ...more, mounts }]);
+      await deployment.replace([{ ...single("official", {}), ...more, mounts }]);
       const [container] = deployment.containers;
       await expect
         .poll(async () => (await container!.exec("sh", "-c", "echo srvr | nc localhost 2181")).output)
@@ -197,32 +212,30 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
 
   const three = "a:2888:3888,b:2888:3888,c:2888:3888";
   test.each<[string, ContainerSpec]>([
-    ["ZOO_SERVER_PASSWORDS_FILE /missing", single({ ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
-    ["does not know these: ZOOKEEPER_CLIENT_PORT", single({ ZOOKEEPER_CLIENT_PORT: "32181" }, "/data")],
+    ["ZOO_SERVER_PASSWORDS_FILE /missing", single("bitnami", { ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
+    ["does not know these: ZOOKEEPER_SERVERS", single("official", { ZOOKEEPER_SERVERS: three })],
+    ["must have a password for each", single("bitnami", logins)],
+    ["ALLOW_ANONYMOUS_LOGIN=yes to let", single("bitnami", {}, "/bitnami")],
+    ["expected yes or no", single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],
     [
-      "at /var/lib/zookeeper/log hides",
-      single({ ZOO_DATA_DIR: "/var/lib/zookeeper", ZOO_DATA_LOG_DIR: "/var/lib/zookeeper/log" }, "/var/lib/zookeeper"),
+      "does not know these: ZOO_MY_ID",
+      single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_SERVERS: three, ZOO_MY_ID: "2" }),
     ],
-    ["must have a password for each", single(logins)],
-    ["ALLOW_ANONYMOUS_LOGIN=yes to let", single({}, "/bitnami")],
-    ["expected yes or no", single({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],
-    ["does not know these: ZOO_MY_ID", single({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_SERVERS: three, ZOO_MY_ID: "2" })],
-    ["does not know these: ZOOKEEPER_DATA_DIR", single({ ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_DATA_DIR: "/mnt" })],
-    ["does not know these: ZOO_SSL_ENABLED", single({ ZOO_SSL_ENABLED: "true" })],
+    [
+      "does not know these: ZOOKEEPER_DATA_DIR",
+      single("confluent", { ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_DATA_DIR: "/mnt" }),
+    ],
+    ["does not know these: ZOO_SSL_ENABLED", single("official", { ZOO_SSL_ENABLED: "true" })],
     [
       "Set ZOOKEEPER_SERVER_ID",
-      single({ ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_SERVERS: three.replaceAll(",", ";") }),
+      single("confluent", { ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_SERVERS: three.replaceAll(",", ";") }),
     ],
     [
       "does not do what ZOO_SERVERS asks",
       { ...composeFile(file("official-mounted.yaml"))[0]!, env: { ZOO_SERVERS: "server.1=a:2:3 server.2=b:2:3" } },
     ],
-    [
-      "hides that part of the volume",
-      single({ ZOETROPE_IMAGE: "official", ZOO_DATA_DIR: "/var/lib/zookeeper/data" }, "/var/lib/zookeeper"),
-    ],
   ])("the start stops with: %s", async (sentence, spec) => {
-    await using deployment = new Deployment(image, directory);
+    await using deployment = new Deployment(images, directory);
     await deployment.replace([spec]);
     const [container] = deployment.containers;
     await expect.poll(() => container!.log).toContain(sentence);
@@ -230,10 +243,10 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("a server does not start empty beside the data of another image", async () => {
-    await using deployment = new Deployment(image, directory);
-    await deployment.replace([single({ ALLOW_ANONYMOUS_LOGIN: "yes" }, "/bitnami")]);
+    await using deployment = new Deployment(images, directory);
+    await deployment.replace([single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes" }, "/bitnami")]);
     await deployment.ready();
-    await deployment.replace([single({ ZOETROPE_IMAGE: "official" }, "/bitnami")]);
+    await deployment.replace([single("official", {}, "/bitnami")]);
     await expect.poll(() => deployment.containers[0]!.log).toContain("There is data in /bitnami/zookeeper/data");
   });
 });

@@ -2,6 +2,8 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parse, parseAllDocuments } from "yaml";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import type { Target } from "./image.ts";
 
 export interface Mount {
   readonly at: string;
@@ -13,6 +15,7 @@ export interface Mount {
 }
 
 export interface ContainerSpec {
+  readonly target: Target;
   /** Its names in DNS; the first is its host name. */
   readonly names: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -31,10 +34,13 @@ export interface ContainerSpec {
 // biome-ignore lint/suspicious/noExplicitAny: YAML
 type Yaml = any;
 
+const targetOf = (image: string) => (image.split(":")[1] ?? "official") as Target;
+
 export function composeFile(file: string): ContainerSpec[] {
   const { services } = parse(readFileSync(file, "utf8"), { merge: true });
   const words = (command: Yaml) => (typeof command === "string" ? command.split(" ") : command);
   return Object.entries<Yaml>(services).map(([name, { environment = {}, healthcheck, volumes = [], ...service }]) => ({
+    target: targetOf(service.image),
     names: [name],
     env: Array.isArray(environment)
       ? Object.fromEntries(environment.map((line) => line.split(/=(.*)/s, 2)))
@@ -58,6 +64,7 @@ export function statefulSet(file: string): ContainerSpec[] {
   const {
     containers: [container],
     securityContext: ofPod,
+    volumes = [],
   } = spec.template.spec;
   const { runAsUser, runAsGroup = 0, fsGroup, readOnlyRootFilesystem } = { ...ofPod, ...container.securityContext };
   const probeOf = ({ exec, httpGet }: Yaml): string[] => {
@@ -67,6 +74,7 @@ export function statefulSet(file: string): ContainerSpec[] {
   return Array.from({ length: spec.replicas }, (_, at) => {
     const pod = `${metadata.name}-${at}`;
     return {
+      target: targetOf(container.image),
       names: [pod, `${pod}.${spec.serviceName}`],
       env: Object.fromEntries(container.env.map(({ name, value }: Yaml) => [name, value])),
       user: `${runAsUser}:${runAsGroup}`,
@@ -74,7 +82,9 @@ export function statefulSet(file: string): ContainerSpec[] {
       command: container.args,
       mounts: container.volumeMounts.map(({ name, mountPath }: Yaml) => ({
         at: mountPath,
-        from: `${name}-${pod}`,
+        from: volumes.some((it: Yaml) => it.name === name && it.secret)
+          ? inCheckout("test/deployments/files/secret")
+          : `${name}-${pod}`,
         isReadOnly: false,
         group: fsGroup,
       })),

@@ -27,8 +27,12 @@ export interface Image {
   readonly Volumes: Readonly<Record<string, unknown>>;
 }
 
+const TARGETS = ["official", "bitnami", "confluent", "stackable"] as const;
+export type Target = (typeof TARGETS)[number];
+export type Images = Readonly<Record<Target, Image>>;
+
 /** All files of the build, and of the image, are below `directory`. */
-export async function buildImage(directory: string): Promise<Image> {
+export async function buildImages(directory: string): Promise<Images> {
   const storage = [
     "--root",
     join(directory, "storage"),
@@ -57,10 +61,25 @@ export async function buildImage(directory: string): Promise<Image> {
   const context = join(directory, "context");
   cpSync(inCheckout("deploy"), join(context, "deploy"), { recursive: true });
   await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", context], { cwd: inCheckout(".") });
-  const options = ["--isolation", "chroot", "--pull-never", "--build-arg", "BASE=localhost/base", "--tag", "zoetrope"];
-  await buildah("build", ...options, "--file", join(context, "deploy", "Containerfile"), context);
-  const root = await buildah("mount", await buildah("from", "--pull-never", "zoetrope"));
-  return { root, ...JSON.parse(await buildah("inspect", "--type", "image", "zoetrope")).OCIv1.config };
+  const options = ["--isolation", "chroot", "--pull-never", "--build-arg", "BASE=localhost/base"];
+  const images = {} as Record<Target, Image>;
+  for (const target of TARGETS) {
+    await buildah(
+      "build",
+      ...options,
+      "--target",
+      target,
+      "--tag",
+      target,
+      "--file",
+      join(context, "deploy", "Containerfile"),
+      context,
+    );
+    const root = await buildah("mount", await buildah("from", "--pull-never", target));
+    const { config } = JSON.parse(await buildah("inspect", "--type", "image", target)).OCIv1;
+    images[target] = { root, Entrypoint: [], Volumes: {}, WorkingDir: "/", ...config };
+  }
+  return images;
 }
 
 /** This machine's programs with their libraries. */

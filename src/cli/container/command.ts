@@ -9,7 +9,6 @@ import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../../host/config/load-config.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
 import { bitnami } from "./bitnami.ts";
-import { chooseImage } from "./choose-image.ts";
 import { confluent } from "./confluent.ts";
 import { Variables } from "./image.ts";
 import { official } from "./official.ts";
@@ -22,16 +21,13 @@ const command = commandLine(
   `For the scripts of the image. Writes a server's files from the variables of the official ZooKeeper image, Bitnami's or
   Confluent's, and prints the variables for zkServer.sh as commands of the shell.`,
 )
-  .argument(
-    "[image]",
-    "official, bitnami or confluent (default: ZOETROPE_IMAGE, or what data, files and variables show)",
-  )
+  .argument("[image]", "official, bitnami or confluent (default: ZOETROPE_IMAGE, or else official)")
   .option("--only-official", "do nothing for the other images, whose entry points only prepare a server's start")
   .option("--protect <config>", "instead: wait for this server, and give the root of its tree to its SASL users");
 
 export const containerCommand = runnable(
   command,
-  async (name = process.env["ZOETROPE_IMAGE"] || undefined, options) => {
+  async (name = process.env["ZOETROPE_IMAGE"] || "official", options) => {
     try {
       if (options.protect !== undefined) await protectRoot(options.protect);
       else setUp(name, options.onlyOfficial === true);
@@ -45,16 +41,12 @@ export const containerCommand = runnable(
   },
 );
 
-function setUp(name: string | undefined, onlyOfficial: boolean): void {
+function setUp(name: string, onlyOfficial: boolean): void {
   const variables = new Variables(process.env);
   const images = [official(process.env), bitnami, confluent];
-  const image = name === undefined ? chooseImage(images, variables) : images.find((one) => one.name === name);
+  const image = images.find((one) => one.name === name);
   if (image === undefined) throw new UsageError(`There is no image ${name}; expected official, bitnami or confluent.`);
   if (onlyOfficial && image.name !== "official") return;
-  if (name === undefined && !onlyOfficial)
-    process.stderr.write(
-      `The variables are read as those of the ${image.name} image; ZOETROPE_IMAGE can name another.\n`,
-    );
   const setup = image.setUp(variables);
   const others = images.filter((one) => one !== image);
   const { configFile, dataDir, environment, user, warnings } = prepare(image, others, variables, setup);

@@ -2,7 +2,7 @@
 import { StartError } from "../../host/start-error.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 
-export type ImageName = "official" | "bitnami" | "confluent";
+type ImageName = "official" | "bitnami" | "confluent";
 
 export interface Image {
   readonly name: ImageName;

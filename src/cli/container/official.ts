@@ -25,7 +25,6 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
       throw refusal("ZOO_SERVERS must have words like server.1=zoo1:2888:3888;2181.");
     const myid = get("MY_ID") ?? "1";
     const port = get("PORT");
-    const mayBeBitnami = variables.peek("ALLOW_ANONYMOUS_LOGIN") !== undefined;
     // Files for ZooKeeper 3.4 name no client port, because its image did.
     const hasPort = [...servers, ...extra].some(
       ([key, value]) => /^(secureC|c)lientPort$/.test(key) || (key.startsWith("server.") && value?.includes(";")),
@@ -44,7 +43,7 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
         ["maxClientCnxns", get("MAX_CLIENT_CNXNS")],
         ["standaloneEnabled", get("STANDALONE_ENABLED")],
         ["admin.enableServer", get("ADMINSERVER_ENABLED")],
-        ["4lw.commands.whitelist", get("4LW_COMMANDS_WHITELIST") ?? (mayBeBitnami ? "srvr, mntr" : undefined)],
+        ["4lw.commands.whitelist", get("4LW_COMMANDS_WHITELIST")],
         ...(servers.length > 0 ? servers : [["server.1", `localhost:2888:3888;${port ?? 2181}`] as const]),
         ["clientPort", hasPort || servers.length === 0 ? undefined : (port ?? "2181")],
         ...extra,

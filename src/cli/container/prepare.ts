@@ -6,7 +6,6 @@ import { loadConfig, makeDirectory, readText } from "../../host/config/load-conf
 import { readIfThere } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
 import { parseProperties } from "../../server/config/properties.ts";
-import { hasData, volumeOf } from "./choose-image.ts";
 import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
 
 /** Writable for every user, even if the container's file system is read-only. */
@@ -29,16 +28,16 @@ export interface Prepared {
   readonly warnings: readonly string[];
 }
 
-/** `others`: the images that were not chosen. @throws StartError, ConfigError */
+/** `others`: the other targets of the Containerfile. @throws StartError, ConfigError */
 export function prepare(image: Image, others: readonly Image[], variables: Variables, setup: Setup): Prepared {
   const isMounted = !image.overwrites && existsSync(image.configFile);
   const text = isMounted ? readText(image.configFile, "configuration") : textOf(setup.settings);
   const setting = (key: string) => parseProperties(text).findLast((entry) => entry.key === key)?.value;
   const dataDir = setting("dataDir") ?? image.dataDir;
   const directories = [dataDir, setting("dataLogDir") ?? dataDir];
-  checkPlaces(directories, image, others);
+  checkPlaces(dataDir, image, others);
   const myid = (image.overwrites ? setup.myid : undefined) ?? readIfThere(join(dataDir, "myid"))?.trim() ?? setup.myid;
-  const warnings = checkUnused(image, variables, { myid, directories, port: setting("clientPort") ?? "2181" });
+  const warnings = checkUnused(image, variables, { myid, directories });
   // A later server may join an ensemble whose tree is open on purpose.
   const isFirst = parseProperties(text).every(({ key }) => !(Number(/^server\.(\d+)$/.exec(key)?.[1]) < Number(myid)));
   const user = process.getuid?.() === 0 ? leaveRoot(image, variables, directories) : null;
@@ -80,21 +79,20 @@ function textOf(settings: Setup["settings"]): string {
 }
 
 /** A server must not start empty beside data that it does not see. */
-function checkPlaces(directories: readonly string[], image: Image, others: readonly Image[]): void {
-  const [dataDir = ""] = directories;
+function checkPlaces(dataDir: string, image: Image, others: readonly Image[]): void {
   const elsewhere = hasData(dataDir) ? undefined : [image, ...others].find((one) => hasData(one.dataDir));
   if (elsewhere !== undefined)
     throw refusal(
-      `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. Move or remove that data.`,
+      `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. Use the ${elsewhere.name} image with that directory, or move the data.`,
     );
-  // The original of Confluent's image hides such a volume too.
-  for (const directory of image.name === "confluent" ? [] : directories) {
-    const own = volumeOf(directory);
-    const outer = own?.isAnonymous && !hasData(directory) ? volumeOf(dirname(own.at)) : null;
-    if (outer !== null)
-      throw refusal(
-        `An anonymous volume at ${own!.at} hides that part of the volume at ${outer.at}. Mount it at ${own!.at} too.`,
-      );
+}
+
+function hasData(dataDir: string): boolean {
+  try {
+    return readdirSync(join(dataDir, "version-2")).some((name) => /^(log|snapshot)\./.test(name));
+  } catch (error) {
+    // Data that this user may not read is data too.
+    return (error as NodeJS.ErrnoException).code === "EACCES";
   }
 }
 
@@ -106,25 +104,21 @@ function provideJaas(file: string, text: string): string {
 function checkUnused(
   image: Image,
   variables: Variables,
-  now: { myid: string | undefined; directories: string[]; port: string },
+  now: { myid: string | undefined; directories: string[] },
 ): string[] {
-  // Our image sets these for the official one.
-  const preset = (name: string) => variables.peek(name) === { ZOO_DATA_DIR: "/data", ZOO_CONF_DIR: "/conf" }[name];
   const unused = variables.unused.filter(
-    (name) => !preset(name) && !/^ZOO_(LOG_DIR|LOG_FILE|USER|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/.test(name),
+    (name) => !/^ZOO_(LOG_DIR|LOG_FILE|USER|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/.test(name),
   );
   const decides = (name: string): boolean => {
     const value = variables.peek(name)!;
     if (/_(MY|SERVER)_?ID$|^ZOOKEEPER_ID$/.test(name)) return value !== (now.myid ?? "1");
-    if (/^(ZOOKEEPER_CLIENT_PORT|ZOO_PORT|ZOO_PORT_NUMBER)$/.test(name))
-      return value !== now.port && !variables.peek("ZOETROPE_IMAGE");
     if (/_OPTS$|^EXTRA_ARGS$/.test(name)) return /-D(zookeeper|java\.security)\./.test(value);
     return DECISIVE.test(name) && !now.directories.includes(value) && !/^(no|false)$/i.test(value);
   };
   const decisive = unused.filter(decides);
   if (decisive.length > 0)
     throw refusal(
-      `The ${image.name} image does not know these: ${decisive.join(", ")}. They may decide membership, the place of data, or protection. Remove them, or set ZOETROPE_IMAGE to official, bitnami or confluent.`,
+      `The ${image.name} image does not know these: ${decisive.join(", ")}. They may decide membership, the place of data, or protection. Remove them, or use the image that they are for: official, bitnami or confluent.`,
     );
   return unused.length === 0 ? [] : [`These variables have no effect: ${unused.join(", ")}.`];
 }

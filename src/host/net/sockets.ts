@@ -103,8 +103,9 @@ export class Sockets {
       if (!isOpen()) return;
       if (host !== null) this.#ownAddresses.set(host, (server.address() as AddressInfo).address);
       if (isForClients(port)) {
-        const data = { host: host ?? "0.0.0.0", port: number };
-        this.#options.report({ level: "info", message: `${port}Port listens`, data });
+        // Testcontainers and scripts wait for these words of Apache ZooKeeper.
+        const message = `binding to port ${host === null ? "0.0.0.0/0.0.0.0" : `/${host}`}:${number}`;
+        this.#options.report({ level: "info", message, data: { setting: `${port}Port` } });
       }
       this.#deliver({ type: "LISTENING", port });
     });

@@ -15,7 +15,8 @@ export function* purge(disk: DiskClient, retain: number, report: Reporter): Job 
     report({ level: "warn", message: `Purge stopped: ${failure.message}`, data: { code: failure.code } });
 }
 
-function* removeOldFiles(disk: DiskClient, retain: number, report: Reporter): Job {
+/** The same, but a disk error is thrown. */
+export function* removeOldFiles(disk: DiskClient, retain: number, report: Reporter): Job {
   const snapshots = snapshotsOf(yield* list(disk, "snap"));
   const logs = logsOf(yield* list(disk, "log"));
   const valid: SnapshotFile[] = [];

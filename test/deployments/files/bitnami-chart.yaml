@@ -8,7 +8,8 @@ spec:
     spec:
       securityContext: { fsGroup: 1001 }
       containers:
-        - securityContext: { runAsUser: 1001, runAsGroup: 1001, readOnlyRootFilesystem: true }
+        - image: zoetrope:bitnami
+          securityContext: { runAsUser: 1001, runAsGroup: 1001, readOnlyRootFilesystem: true }
           command:
             [bash, -ec, 'pod="$(hostname -s)"; export ZOO_SERVER_ID=$((${pod##*-} + 1)); exec /entrypoint.sh /run.sh']
           env:

@@ -1,6 +1,6 @@
 # Confluent's image, with another port and SASL. The last server is started as by Confluent's chart.
 x-server: &server
-  image: zoetrope
+  image: zoetrope:confluent
   healthcheck: { test: "cub zk-ready localhost:32181 20" }
   volumes: ["./jaas.conf:/etc/kafka/secrets/jaas.conf:ro"]
 x-variables: &variables

@@ -1,4 +1,5 @@
 # The official image with a read-only directory of settings. The variable is a habit from Bitnami's image.
+volumes: { data: {} }
 services:
   zookeeper:
     image: zoetrope

@@ -11,6 +11,7 @@ import { backup, backupCommandLine } from "./backup.ts";
 import { compare, compareCommandLine } from "./compare.ts";
 import { cut, cutCommandLine } from "./cut.ts";
 import { inspect, inspectCommandLine } from "./inspect.ts";
+import { purge, purgeCommandLine } from "./purge.ts";
 import { restore, restoreCommandLine } from "./restore.ts";
 import { salvage, salvageCommandLine } from "./salvage.ts";
 
@@ -18,6 +19,7 @@ export const backupCommand = withErrorMessages(runnable(backupCommandLine, backu
 export const restoreCommand = withErrorMessages(runnable(restoreCommandLine, restore));
 export const inspectCommand = withErrorMessages(runnable(inspectCommandLine, inspect));
 export const cutCommand = withErrorMessages(runnable(cutCommandLine, cut));
+export const purgeCommand = withErrorMessages(runnable(purgeCommandLine, purge));
 export const salvageCommand = withErrorMessages(runnable(salvageCommandLine, salvage));
 /** Like diff, the command exits with 1 if there are differences. */
 export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);
