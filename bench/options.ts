@@ -94,7 +94,7 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--connect <servers>",
-      "load these running servers to their limit, as in read-heavy, below one new znode that is removed afterwards",
+      "load these servers, which must all be running, to their limit, as in read-heavy, below one new znode that is removed afterwards",
     ).conflicts([...OWN_SERVERS, "data", "serverBuild", "plantedSlowdown"]),
   )
   .option("--goals", "--set goals")

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { UsageError } from "../src/cli/command-line.ts";
 import { parseConnectString } from "../src/client/connection/connect-string.ts";
-import { connect } from "../src/client/index.ts";
+import { connect, NoNode } from "../src/client/index.ts";
 import { messageOf } from "../src/common/errors.ts";
 import { dataOf, nodePath } from "./load/requests.ts";
 import { runLoad } from "./load/run-load.ts";
@@ -27,7 +27,9 @@ export async function measureRunning(options: ConnectOptions, interrupted: Abort
   await using tree = await plant(options, root).catch((error: unknown) => {
     throw error instanceof UsageError
       ? error
-      : new UsageError(`Cannot create ${root} at ${connectString}: ${messageOf(error)}`);
+      : new UsageError(
+          `Cannot load "${connectString}": ${error instanceof NoNode ? "its chroot does not exist" : messageOf(error)}`,
+        );
   });
   const { scenarios } = tree;
   const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
@@ -46,6 +48,8 @@ export async function measureRunning(options: ConnectOptions, interrupted: Abort
     progress.advance(1);
     progress.load(scenario.title, measurements.at(-1)!);
   }
+  if (interrupted.aborted) progress.say("Interrupted.");
+  if (measurements.length === 0) return 1;
   progress.say(`\n${table(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`);
   const systems = [{ name: NAME, title: `${connectString}, loaded from the machine above` }];
   await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals: [] }, scenarios);

@@ -13,6 +13,7 @@ test("small steps add up from the best commit on", () => {
   const drift = { best: "r1", change: expect.closeTo(1.04 ** 3 - 1), isUnexplained: true };
   expect(driftsOf(by(0.04), history(0, -0.3, 0.04, 0.04))).toMatchObject([drift]);
   expect(worseFigures(by(0.04), history(0, 0.04, -0.04))).toEqual([]);
+  expect(worseFigures(by(0), history(0, ...Array(20).fill(0.005)))).toEqual(["write"]);
 });
 
 test("a reason covers the cost up to its commit, which stays in view", () => {

@@ -15,7 +15,7 @@ export function driftsOf(changes: readonly Named[], recorded: Recorded): Drift[]
     let [isUnexplained, isAccepted] = [false, false];
     for (const commit of recorded.toReversed()) {
       if (since.change > largest.change) largest = { ...since, best: commit.revision };
-      isUnexplained ||= !isAccepted && commit !== recorded.at(-1) && judge(since) === "slower";
+      isUnexplained ||= !isAccepted && commit !== recorded.at(-1) && hasCrept(since);
       isAccepted ||= commit.worse?.names.includes(name) === true;
       const step = commit.changes.find((it) => it.name === name);
       if (step !== undefined) since = chained(step, since);
@@ -28,6 +28,11 @@ export function driftsOf(changes: readonly Named[], recorded: Recorded): Drift[]
 export function worseFigures(changes: readonly Named[], recorded: Recorded): string[] {
   const drifts = driftsOf(changes, recorded);
   return changes.filter((it, at) => judge(it) === "slower" || drifts[at]!.isUnexplained).map(({ name }) => name);
+}
+
+/** The error grows with each step, so a long chain would never be certain. A likely 10 % is worth a direct comparison. */
+function hasCrept(since: Estimate): boolean {
+  return judge(since) === "slower" || since.change >= Math.max(0.1, 1.5 * since.error);
 }
 
 function chained(first: Estimate, second: Estimate): Estimate {

@@ -57,7 +57,7 @@ export function conclusionOf(
     .filter(({ name, isUnexplained }) => isUnexplained && !slower.some((it) => it.name === name))
     .map(
       (it) =>
-        `DRIFT: ${it.name} costs ${changeText(it)} since ${it.best.slice(0, 7)}, more than the recorded reasons cover`,
+        `DRIFT: ${it.name} costs ${changeText(it)} since ${it.best.slice(0, 7)}, more than the recorded reasons cover. --against measures that directly.`,
     );
   const lines = [...slower.map(sentence("REGRESSION")), ...crept, ...faster.map(sentence("IMPROVED"))];
   if (undecided.length > 0) {
