@@ -149,16 +149,18 @@ class LoadGroup {
     let stepsBefore: number | null = null;
     let chartSteps: number | null = null;
     const ratePerSecond = scenario.followsPeer ? this.#rateOf(scenario) : scenario.ratePerSecond;
+    // That wakes each server 500 times a second, which is more than a light load does.
+    const measuresStalls = ratePerSecond === null || scenario.followsPeer;
     const { tls } = this.#options;
     const outcome = await runLoad(
       { kind: "load", ports, pids, tls, work, sessions, outstanding, ratePerSecond, warmUpMs: warmUp, windowMs },
       {
         opens: async () => {
           stepsBefore = await chartStepsOf(ensemble);
-          watchStalls(ensemble);
+          if (measuresStalls) watchStalls(ensemble);
         },
         closes: async () => {
-          stalls = await stallsOf(ensemble);
+          if (measuresStalls) stalls = await stallsOf(ensemble);
           const steps = await chartStepsOf(ensemble);
           chartSteps = steps === null || stepsBefore === null ? null : steps - stepsBefore;
         },

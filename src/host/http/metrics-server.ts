@@ -34,8 +34,8 @@ export function metricsRoutes({ view }: OperatedServer, withProcess: boolean): H
 // Memory, CPU and event loop metrics of this process. The names are those used by existing dashboards: the Java
 // client's `process_*` and `jvm_memory_bytes_*` (for V8's heap), and the usual `nodejs_*`.
 
-/** Interval of the timer whose delay is measured, in ms. */
-const RESOLUTION_MS = 20;
+/** Interval of the timer whose delay is measured, in ms. A shorter one would wake an idle server more often than its beats. */
+const RESOLUTION_MS = 100;
 const NANOS = 1e9;
 
 /** Starts measuring; each call of the returned function covers the time since the previous one. */
