@@ -163,4 +163,8 @@ export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<stri
     "awaitingNewLeaderAck ACK#2":
       "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
   },
+  storage: {
+    "open.ready.scrub.verifying DAMAGE_FOUND#0":
+      "after three repairs in a row; model-tests/simulator/repair.test.ts takes it",
+  },
 };

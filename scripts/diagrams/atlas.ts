@@ -11,6 +11,7 @@ import {
   type Atlas,
   type Box,
   type Chart,
+  type LabelLine,
   type Layout,
   type State,
   type Transition,
@@ -23,7 +24,6 @@ import { effectNames } from "./effect-names.ts";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import type { SpecPlaces } from "./spec-places.ts";
 import { rounded } from "./svg.tsx";
-import type { Line } from "./text.ts";
 
 export function atlasChart({ machine, sources, origin }: SpecChart, places: SpecPlaces, data: CoverageData): Chart {
   const { id } = machine;
@@ -85,20 +85,24 @@ function boxOf({ state: { path, kind, children, isClosed }, content, ...rect }: 
   const open = kind === "parallel" ? kind : "open";
   const plain = kind === "final" ? kind : "leaf";
   const shape = isClosed ? "closed" : children.length > 0 ? open : plain;
-  return { path, shape, area: areaOf(rect), nameWidth: tenths(linesOf(content)[0]?.width ?? 0) };
+  const [name, ...rows] = linesOf(content);
+  return { path, shape, area: areaOf(rect), nameWidth: name?.[0] ?? 0, ...(rows.length > 0 && { rows }) };
 }
 
 function arrowOf({ edge, points, label }: PlacedEdge, chart: Chart): Arrow {
   const transitions = (edge?.transitions ?? []).map(({ key }) => chart.transitions.findIndex((it) => it.key === key));
   if (label === undefined) return { line: rounded(points), transitions };
-  const lines = linesOf(label.content).map(
-    ({ width, spans }) => [tenths(width), ...spans.map((it) => [it.text, it.source ?? it.style] as const)] as const,
-  );
+  const lines = linesOf(label.content);
   return { line: rounded(points), transitions, label: { area: areaOf(label), lines } };
 }
 
-function linesOf({ blocks }: Content): Line[] {
-  return blocks.flatMap(({ rows }) => rows.map(({ line }) => line));
+function linesOf({ blocks }: Content): LabelLine[] {
+  return blocks
+    .flatMap(({ rows }) => rows)
+    .map(({ line: { width, spans } }) => [
+      tenths(width),
+      ...spans.map((it) => [it.text, it.source ?? it.style] as const),
+    ]);
 }
 
 function areaOf({ x, y, width, height }: Rect): Area {

@@ -17,7 +17,7 @@ import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { MESSAGES } from "./messages.ts";
-import { placeView } from "./overview.ts";
+import { placeInFull, placeView } from "./overview.ts";
 import { overviewSvg } from "./overview-svg.tsx";
 import { mermaidSource, scxmlSource, statelySource } from "./portable.ts";
 import { SpecPlaces } from "./spec-places.ts";
@@ -28,8 +28,9 @@ import { figureOfView, VIEWS } from "./views.ts";
 export const COMMITTED = { directory: inCheckout("docs/charts"), files: /\.(svg|md)$/ };
 
 export interface DrawnFiles {
-  /** By the name of the view: the layouts of the viewer, of which the first is the overview; and the one with everything. */
+  /** By the name of the view: the layouts of the viewer, the overview, and the one with everything. */
   readonly layouts: ReadonlyMap<string, readonly Placed[]>;
+  readonly overviews: ReadonlyMap<string, Placed>;
   readonly details: ReadonlyMap<string, Placed>;
   /** Content by file name. */
   readonly files: ReadonlyMap<string, string>;
@@ -55,9 +56,16 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
 export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFiles> {
   const data = readJsonFile(CoverageData, coverageFile);
   const { atlas, layouts } = await drawnAtlas(data);
-  const files = new Map<string, string>(
-    atlas.views.map((view) => [`${view.name}.svg`, overviewSvg(view.layouts[0]!, view.name)]),
-  );
+  const files = new Map<string, string>();
+  const overviews = new Map<string, Placed>();
+  for (const view of VIEWS) {
+    const placed = await placeInFull(figureOfView(view, true));
+    overviews.set(view.name, placed);
+    files.set(
+      `${view.name}.svg`,
+      overviewSvg(atlasLayout(placed, atlas.charts[charts.indexOf(view.chart)]!), view.name),
+    );
+  }
   for (const { machine, sources } of charts) {
     const drawn = drawnChart(machine, sources);
     files.set(`${machine.id}.machine.js`, statelySource(drawn));
@@ -78,7 +86,7 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
   const style = stylesOf("player/style.css", "charts/style.css");
   files.set("index.html", viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas));
-  return { layouts, details, files };
+  return { layouts, overviews, details, files };
 }
 
 /** Replaces the content of a directory. */

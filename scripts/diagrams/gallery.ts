@@ -8,9 +8,10 @@ export function gallery(): string {
   const introduction = `# The charts
 
 \`npm run diagrams\` draws these from the charts in [spec](../../spec/README.md), which the servers and the client run. An overview shows
-states and the events that lead from one to another. Events are blue if they come from the network, purple from the disk, and red from a
+states and the transitions between them as \`event [guard] / action\`, with the actions that send or write.
+Events are blue if they come from the network, purple from the disk, and red from a
 clock. A stacked box has states inside that are not shown. Dashed boxes are active together. An arrow that begins at the border of a box
-begins in one or all of its states.
+holds in all of its states, unless its label says \`[in …]\`.
 
 In a checkout, that command also builds a viewer: it shows the guard, effects, source and checks of each arrow, and lets you fire
 events. The pictures with everything have a [legend](how-to-read.svg).

@@ -44,3 +44,15 @@ export const MESSAGES: readonly Message[] = [
     "learners.close": ["LEADER_LOST"],
   }),
 ];
+
+/** What the handlers of Zab's broadcast do, by their names (LeaderBroadcast, LearnerBroadcast). */
+export const BROADCAST: Readonly<Record<string, string>> = {
+  "leader.request": "/ give a write the next zxid, append it to the log, send PROPOSAL",
+  "leader.appended": "/ count it as this server's own ACK",
+  "leader.ack":
+    "[a quorum has acknowledged the oldest uncommitted zxid] / send COMMIT to followers and INFORM to observers, apply it",
+  "learner.proposal": "/ append it to the log",
+  "learner.inform": "/ append it to the log, apply it",
+  "learner.appended": "[this server votes] / send ACK for each durable proposal",
+  "learner.commit": "[it names the oldest uncommitted proposal] / apply it",
+};

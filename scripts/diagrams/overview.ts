@@ -1,20 +1,21 @@
-/**
- * Lays a chart out for one screen: names of states and events, and nothing else. It tries several arrangements, and
- * takes the first that fits.
- */
+/** Lays a chart out: for one screen of the viewer, and with its actions for a page. It tries several arrangements. */
 import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api.js";
 import { isWithin } from "../../src/web/viewer/atlas.ts";
-import { ANYWHERE, BOX_HEIGHT, NAME_PADDING, ROW_HEIGHT } from "../../src/web/viewer/picture.tsx";
-import type { DrawnChart, DrawnEdge, DrawnState, DrawnTransition } from "./chart-model.ts";
+import { ANYWHERE, BOX_HEIGHT } from "../../src/web/viewer/picture.tsx";
+import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 import type { Content } from "./content.ts";
 import { backEdges } from "./direction.ts";
 import { closing, merged, stateAt, statesIn, waysToClose } from "./figures.ts";
+import { labelOf, textOf, type Wording } from "./labels.ts";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import { flaws } from "./legible.ts";
-import { type Line, NBSP, type Span, widthOf, wrap } from "./text.ts";
+import { widthOf } from "./text.ts";
 
+const PAGE_WIDTH = 1100;
 const SCREEN = { width: 1280, height: 720 };
+/** A role shows all its states, even if the viewer must shrink them. */
+const ROOM_OF_ROLE = { width: 1600, height: 900 };
 /** The height in px that is left below the viewer's bar. */
 const VIEWER_HEIGHT = 684;
 
@@ -23,7 +24,7 @@ type Direction = "DOWN" | "RIGHT";
 interface Arrangement {
   /**
    * By depth. With one, all levels are laid out together. With several, each box is laid out by itself, and an arrow
-   * that leaves it begins at its border.
+   * that leaves it begins at its border, with a label that names its source.
    */
   readonly directions: readonly Direction[];
   /** Widest label in px. Longer names of events are broken after an underscore. */
@@ -32,6 +33,7 @@ interface Arrangement {
   readonly outerLabel?: number;
   /** Whether only the arrows between the outermost states name their guards. */
   readonly terse?: true;
+  readonly wording?: Wording;
 }
 
 /** The plainer ones first. */
@@ -70,7 +72,7 @@ const NARROW: Arrangement = { directions: ["DOWN", "DOWN"], label: 125, outerLab
  * @throws Error if no overview fits the screen, or no arrangement is legible
  */
 export async function placeView(whole: DrawnChart, role: string): Promise<Placed[]> {
-  const overview = await placeOverview(whole);
+  const overview = await placeOverview(whole, role === "" ? SCREEN : ROOM_OF_ROLE);
   const layouts = [overview.placed];
   const isWide = role !== "" || overview.placed.width > 4 * overview.placed.height;
   for (const closed of waysToClose(stateAt(whole.root, role))) {
@@ -82,8 +84,22 @@ export async function placeView(whole: DrawnChart, role: string): Promise<Placed
   return layouts;
 }
 
+/** For a page, which can be long: no box is closed for want of room, and every arrow begins and ends at its own states. */
+export async function placeInFull(whole: DrawnChart): Promise<Placed> {
+  const tried: Placed[] = [];
+  for (const [direction, label] of [
+    ["RIGHT", 190],
+    ["DOWN", 200],
+    ["DOWN", 140],
+    ["RIGHT", 110],
+  ] as const)
+    tried.push(await arrange(whole, whole, { directions: [direction], label, wording: "actions" }));
+  const legible = tried.filter((placed) => flaws(placed).length === 0);
+  return legible.find(({ width }) => width <= PAGE_WIDTH) ?? legible.sort((a, b) => a.width - b.width)[0] ?? tried[0]!;
+}
+
 /** If no arrangement fits the screen, it closes the innermost boxes and tries again. */
-async function placeOverview(whole: DrawnChart) {
+async function placeOverview(whole: DrawnChart, room: typeof SCREEN) {
   const depthOf = ({ path }: DrawnState): number => (path === "" ? 0 : path.split(".").length);
   const states = statesIn(whole.root);
   for (let depth = Math.max(...states.map(depthOf)); depth > 0; depth--) {
@@ -92,8 +108,8 @@ async function placeOverview(whole: DrawnChart) {
     for (const arrangement of ARRANGEMENTS) {
       const placed = await arrange(closing(whole, closed), whole, arrangement);
       const [flaw] = flaws(placed);
-      if (placed.width > SCREEN.width || placed.height > SCREEN.height || flaw !== undefined) continue;
-      if (placed.height <= VIEWER_HEIGHT) return { placed, arrangement, closed };
+      if (placed.width > room.width || placed.height > room.height || flaw !== undefined) continue;
+      if (placed.width <= SCREEN.width && placed.height <= VIEWER_HEIGHT) return { placed, arrangement, closed };
       fitting.push({ placed, arrangement, closed });
     }
     if (fitting[0] !== undefined) return fitting[0];
@@ -113,7 +129,7 @@ async function placeLegibly(figure: DrawnChart, whole: DrawnChart, arrangements:
 async function arrange(
   figure: DrawnChart,
   whole: DrawnChart,
-  { directions, label, outerLabel = label, terse }: Arrangement,
+  { directions, label, outerLabel = label, terse, wording = "guards" }: Arrangement,
 ): Promise<Placed> {
   const isFlat = directions.length === 1;
   const all = statesIn(figure.root);
@@ -126,8 +142,8 @@ async function arrange(
   const marker = (id: string, width: number, height: number): ElkNode => ({ id, width, height });
 
   const nodeOf = (state: DrawnState, depth: number): ElkNode => {
-    const { width } = titleOf(state);
-    if (state.children.length === 0) return marker(`state ${state.path}`, width, BOX_HEIGHT);
+    const { width, height } = textOf(state, wording);
+    if (state.children.length === 0) return marker(`state ${state.path}`, width, height);
     const [top, side] = depth === 0 ? [4, 4] : [BOX_HEIGHT + 2, 7];
     const direction = directions[Math.min(depth, directions.length - 1)] as string;
     const node = {
@@ -157,7 +173,7 @@ async function arrange(
 
   for (const [index, edge] of shown.entries()) {
     const leavesRole = directions.length > 1 && !edge.from.includes(".");
-    const content = labelOf(whole, edge, leavesRole ? outerLabel : label, terse && !leavesRole);
+    const content = labelOf(whole, edge, leavesRole ? outerLabel : label, terse && !leavesRole ? "events" : wording);
     const ends = [`${isInward(edge) ? "anywhere" : "state"} ${edge.from}`, `state ${edge.to}`];
     const [source, target] = back.has(edge) ? ends.reverse() : ends;
     const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
@@ -177,7 +193,7 @@ async function arrange(
   const visit = (node: ElkNode, depth: number): void => {
     const state = all.find(({ path }) => node.id === `state ${path}`);
     if (state === undefined) (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
-    else if (depth > 0) states.push({ ...rectOf(node), state, depth, content: titleOf(state) });
+    else if (depth > 0) states.push({ ...rectOf(node), state, depth, content: textOf(state, wording) });
     for (const { id, sections = [], labels: [label] = [] } of node.edges ?? []) {
       const known = drawn.get(id);
       const points = sections.flatMap((it) => [it.startPoint, ...(it.bendPoints ?? []), it.endPoint]);
@@ -225,44 +241,4 @@ function lifted(edge: DrawnEdge): DrawnEdge {
   const depth = parent === "" ? 1 : parent.split(".").length + 1;
   const [from, to] = [edge.from, edge.to].map((path) => path.split(".").slice(0, depth).join("."));
   return { ...edge, from: from!, to: to! };
-}
-
-function contentOf(lines: readonly Line[], padding: number, height: number): Content {
-  const width = Math.ceil(Math.max(...lines.map((line) => line.width))) + 2 * padding;
-  return { blocks: [{ kind: "behaviour", rows: lines.map((line) => ({ line, taken: undefined })) }], width, height };
-}
-
-function titleOf({ title }: DrawnState): Content {
-  return contentOf(wrap([{ style: "name", text: title }], Number.POSITIVE_INFINITY), NAME_PADDING, BOX_HEIGHT);
-}
-
-/** Event names. A guard is left out if the event takes this arrow either way, or "else" has nothing to refer to. */
-function labelOf(figure: DrawnChart, edge: DrawnEdge, maxWidth: number, terse = false): Content {
-  const choiceOf = ({ key }: DrawnTransition): string => key.replace(/#\d+$/, "");
-  const all = figure.edges.flatMap(({ transitions }) => transitions);
-  const words = new Map<string, Span[]>();
-  for (const transition of edge.transitions) {
-    const { trigger, source, guard } = transition;
-    const choices = all.filter((it) => choiceOf(it) === choiceOf(transition));
-    const own = edge.transitions.filter((it) => choiceOf(it) === choiceOf(transition));
-    // The key of a transition ends with its place among the alternatives, of which "else" is the last.
-    const isCertain = own.some((it) => it.guard === "else" && it.key.endsWith(`#${own.length - 1}`));
-    const first = transition.key.endsWith("#1") ? choices.find(({ key }) => key.endsWith("#0")) : undefined;
-    const named = guard === "else" && first !== undefined && trigger !== "" ? `not ${first.guard}` : guard;
-    const isAlone = guard === "else" && choices.length === 1 && trigger !== "";
-    const condition = isCertain || isAlone || (terse && trigger !== "") ? "" : named.replace("not not ", "");
-    const name = trigger.replace(/ \(.*/, "").replaceAll(" ", NBSP);
-    const isLong = widthOf(name, "event") > maxWidth;
-    const spans: Span[] = [{ style: "event", text: isLong ? name.replace(/_(?!.*_)/, "_ ") : name, source }];
-    if (condition !== "") spans.push({ style: "guard", text: `[${condition.replaceAll(" ", NBSP)}]` });
-    else if (trigger === "") spans.push({ style: "note", text: `at${NBSP}once` });
-    words.set(JSON.stringify(spans), spans);
-  }
-  const separated = [...words.values()].flatMap((spans, index) =>
-    spans.map((span, at) =>
-      index < words.size - 1 && at === spans.length - 1 ? { ...span, text: `${span.text},` } : span,
-    ),
-  );
-  const lines = wrap(separated, maxWidth);
-  return contentOf(lines, 3, lines.length * ROW_HEIGHT + 2);
 }

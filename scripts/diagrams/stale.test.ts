@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { fixtures } from "../../model-tests/conformance/parity/fixtures.ts";
+import { isWithin, nameOf } from "../../src/web/viewer/atlas.ts";
 import { drawnChart } from "./chart-model.ts";
 import { NO_COVERAGE } from "./coverage.ts";
 import { COMMITTED, type DrawnFiles, drawnFiles } from "./files.ts";
@@ -35,7 +36,8 @@ test("every attribute in an XML file has a value", () => {
 
 describe("figures are legible: text fits, nothing overlaps, no line runs through words", () => {
   test.for(VIEWS)("$name", ({ name }) => {
-    for (const placed of [...drawn.layouts.get(name)!, drawn.details.get(name)!]) expect(flaws(placed)).toEqual([]);
+    for (const placed of [...drawn.layouts.get(name)!, drawn.overviews.get(name)!, drawn.details.get(name)!])
+      expect(flaws(placed)).toEqual([]);
   });
 
   test("the legend", () => {
@@ -51,10 +53,11 @@ describe("figures are legible: text fits, nothing overlaps, no line runs through
   });
 });
 
-describe.for(VIEWS)("the overview of $name", (view) => {
-  test("fits 1280 × 720, and is legible", () => {
+describe.for(VIEWS)("the viewer's first layout of $name", (view) => {
+  test("fits 1280 × 720, that of a role at four fifths of its size, and is legible", () => {
     const placed = drawn.layouts.get(view.name)![0]!;
-    expect([placed.width <= 1280, placed.height <= 720, flaws(placed)]).toEqual([true, true, []]);
+    const scale = view.role === "" ? 1 : 0.8;
+    expect([placed.width * scale <= 1280, placed.height * scale <= 720, flaws(placed)]).toEqual([true, true, []]);
   });
 });
 
@@ -71,6 +74,34 @@ test.for(VIEWS.filter(({ role }) => role !== ""))(
     expect(follow("x", "width") || follow("y", "height")).toBe(true);
   },
 );
+
+test.for(VIEWS)("an arrow of $name begins at its transition's state, or says in which it does", ({ name }) => {
+  const overview = drawn.overviews.get(name)!;
+  for (const placed of [overview, ...drawn.layouts.get(name)!])
+    for (const { edge, points, label } of placed.edges) {
+      if (edge === undefined || isWithin(edge.to, edge.from)) continue;
+      const { x, y, width, height, state } = placed.states.find((it) => it.state.path === edge.from)!;
+      const [start] = points as [{ x: number; y: number }];
+      const outside = Math.max(x - start.x, start.x - x - width, y - start.y, start.y - y - height);
+      expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
+      const words = label!.content.blocks[0]!.rows.flatMap(({ line }) => line.spans.map(({ text }) => text)).join(" ");
+      for (const { key } of edge.transitions) {
+        const source = key.split(" ")[0]!;
+        if (isWithin(edge.from, source)) continue;
+        expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
+        if (placed === overview) expect(state.children, key).toEqual([]);
+      }
+    }
+});
+
+test("the overviews of leader and follower show the broadcast, and the way back to the election", () => {
+  const expected = {
+    leader: ["send PROPOSAL", "a quorum has", "COMMIT"],
+    follower: ["PROPOSAL", "send ACK", "COMMIT"],
+  };
+  for (const [name, words] of Object.entries(expected))
+    for (const word of [...words, "SETTLED"]) expect(drawn.files.get(`${name}.svg`)).toContain(word);
+});
 
 test("an illegible figure is detected", () => {
   const placed = drawn.details.get("how-to-read")!;

@@ -45,7 +45,7 @@ function restarts({ root }: DrawnChart): DrawnEdge[] {
   });
 }
 
-/** The role, and the states that lead to it or that it leads to, without their children. */
+/** The role, and the states that lead to it or that it leads to, without their children; and the way back to the election. */
 function around(chart: DrawnChart, role: string): DrawnChart {
   const topOf = (path: string): string => path.split(".")[0] as string;
   const own = merged(
@@ -55,11 +55,25 @@ function around(chart: DrawnChart, role: string): DrawnChart {
       .filter(({ from, to }) => [from, to].map(topOf).includes(role)),
   );
   const shown = new Set(own.flatMap(({ from, to }) => [topOf(from), topOf(to)]));
+  const waysBack = chart.edges.filter(({ from, to }) => from === "settling" && shown.has(to));
   const closed = (state: DrawnState): DrawnState => ({ ...state, children: [], initial: [] });
   const children = chart.root.children.filter(({ path }) => shown.has(path));
   return {
     ...chart,
     root: { ...chart.root, initial: [], children: children.map((it) => (it.path === role ? it : closed(it))) },
-    edges: own,
+    edges: [...own, ...waysBack].map((edge) => (topOf(edge.from) === role ? edge : withoutElse(edge, chart))),
+  };
+}
+
+/** For an arrow whose alternatives are not in the picture. */
+function withoutElse(edge: DrawnEdge, { edges }: DrawnChart): DrawnEdge {
+  const guarded = edges
+    .flatMap(({ from, transitions }) => (from === edge.from ? transitions : []))
+    .filter(({ guard }) => guard !== "else");
+  const negated = (event: string) =>
+    guarded.flatMap(({ trigger, guard }) => (trigger === event ? `not ${guard}` : [])).join(", ");
+  return {
+    ...edge,
+    transitions: edge.transitions.map((it) => (it.guard === "else" ? { ...it, guard: negated(it.trigger) } : it)),
   };
 }

@@ -132,6 +132,8 @@ export interface Box {
   readonly shape: "leaf" | "final" | "open" | "parallel" | "closed";
   readonly area: Area;
   readonly nameWidth: number;
+  /** Below its name. */
+  readonly rows?: readonly LabelLine[];
 }
 
 export interface Arrow {

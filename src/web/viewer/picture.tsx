@@ -101,6 +101,9 @@ function state(box: Box, shade: string, isRegion: boolean): ComponentChild {
     rect(area, isRegion ? "state region" : "state", 8),
     shape === "final" && rect([x + 3, y + 3, width - 6, height - 6], "inner", 5),
     name,
+    box.rows?.map((row, at) =>
+      rows([row], [x + NAME_PADDING, y + BOX_HEIGHT - 4 + at * ROW_HEIGHT, row[0], ROW_HEIGHT]),
+    ),
   ];
 }
 
