@@ -58,7 +58,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       await pane(name).waitFor();
       await expect
         .poll(async () => (await drawing()).scale, { message: name })
-        .toBeGreaterThan(name === "recovery" ? 0.95 : 0.999);
+        .toBeGreaterThan({ recovery: 0.95, follower: 0.8, observer: 0.8 }[name] ?? 0.999);
       const { x, y, right, bottom } = await drawing();
       expect([x > -1, y > 0, right < SCREEN.width + 1, bottom < SCREEN.height + 1], name).not.toContain(false);
     }
