@@ -238,4 +238,15 @@ test.skipIf(!openssl)("a port accepts HTTP and HTTPS, or only HTTPS, and can req
   await expect(fetch(strict.url("/hello"))).rejects.toThrow();
   expect(await asked(strict.port, { ca })).not.toBe("hello\n");
   expect(await asked(strict.port, { ca, cert: caller, key: caller })).toBe("hello\n");
+
+  const pinned = new LiveContext(
+    { ...stores, trustStoreLocation: authority.issue("listed", "/CN=listed") },
+    "ssl.quorum.",
+    () => {},
+  );
+  onTestFinished(() => pinned.close());
+  const listed = readFileSync(join(authority.certificate, "../listed.pem"));
+  const { port } = await opened(10_000, { context: pinned, required: true, needsCertificate: true });
+  expect(await asked(port, { ca, cert: listed, key: listed })).toBe("hello\n");
+  expect(await asked(port, { ca, cert: caller, key: caller })).not.toBe("hello\n");
 });

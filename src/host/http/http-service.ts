@@ -11,6 +11,7 @@ import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
 import type { Server as TlsServer } from "node:tls";
 import type { LiveContext } from "../tls/live-context.ts";
+import { refusalOf } from "../tls/peer-certificate.ts";
 import { foreignPage, type Site } from "./callers.ts";
 import { HttpConnection, readHead } from "./http-connection.ts";
 
@@ -179,9 +180,14 @@ export class HttpService {
 
   #speakHttps(socket: Socket, { context, needsCertificate }: HttpsOptions): void {
     if (this.#tls === null) {
-      const auth = { requestCert: needsCertificate, rejectUnauthorized: needsCertificate };
+      const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
       const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
-      tls.on("secureConnection", (secure) => this.#speakHttp(secure.on("error", () => secure.destroy())));
+      tls.on("secureConnection", (secure) => {
+        secure.on("error", () => secure.destroy());
+        secure.authorized = needsCertificate && refusalOf(secure, context.options, "client") === null;
+        if (needsCertificate && !secure.authorized) secure.destroy();
+        else this.#speakHttp(secure);
+      });
       tls.on("tlsClientError", (_, secure) => secure.destroy());
       context.supply(tls);
       this.#tls = tls;

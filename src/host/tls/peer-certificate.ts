@@ -4,10 +4,14 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
-import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
+import { DerTag, derChild, derChildren, oidText, readDer } from "../../server/auth/der.ts";
 
 /** Extended key usages (RFC 5280, 4.2.1.12). */
 const USAGES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
+const EXTENSIONS_TAG = 0xa3;
+const [BASIC_CONSTRAINTS, KEY_USAGE, NETSCAPE_TYPE] = ["2.5.29.19", "2.5.29.15", "2.16.840.1.113730.1.1"];
+const NAME_CONSTRAINTS = "2.5.29.30";
+const KEY_CERT_SIGN = 0x04;
 /** What `openssl x509 -addreject anyExtendedKeyUsage` appends to a certificate. */
 const REJECTED_FOR_ANY_USE = Buffer.from("3008a0060604551d2500", "hex");
 /** OpenSSL's error for a certificate with its issuer's name, unless it finds another problem later, such as the date. */
@@ -20,7 +24,8 @@ const parsed = (certificate: string | Buffer): X509Certificate =>
 export function trustAnchorsOf(pem: string): string[] {
   try {
     const certificate = parsed(pem);
-    return [isAuthority(certificate) ? withoutExpiry(certificate) : unableToSign(certificate)];
+    if (isAuthority(certificate)) return [withoutExpiry(certificate)];
+    return [claimsToSign(certificate) ? unableToSign(certificate) : certificate.toString()];
   } catch {
     return [];
   }
@@ -39,15 +44,17 @@ export function refusalOf(
   if (socket.authorized) return null;
   const error = String(socket.authorizationError);
   const raw = socket.getPeerCertificate()?.raw;
-  // Only OpenSSL checks revocation lists.
+  // Only OpenSSL checks revocation lists and name constraints.
   if (raw === undefined || crl !== undefined) return error;
   const certificate = parsed(raw);
-  const trusted = ca as readonly string[];
-  const authorities = trusted.filter((pem) => pem.startsWith("-----BEGIN CERTIFICATE"));
+  const trusted = (ca as readonly string[]).map(parsed);
   const isSignedBy = (issuer: X509Certificate): boolean =>
-    issuer.subject === certificate.issuer && certificate.verify(issuer.publicKey);
-  const isListed = trusted.includes(unableToSign(certificate));
-  if (!isListed && !(error === SELF_SIGNED && authorities.map(parsed).some(isSignedBy))) return error;
+    issuer.subject === certificate.issuer &&
+    isAuthority(issuer) &&
+    !extensionsOf(issuer).has(NAME_CONSTRAINTS) &&
+    certificate.verify(issuer.publicKey);
+  const isListed = trusted.some((it) => it.raw.equals(raw));
+  if (!isListed && !(error === SELF_SIGNED && trusted.some(isSignedBy))) return error;
   if (!(Date.now() <= Date.parse(certificate.validTo))) return "CERT_HAS_EXPIRED";
   if (!(Date.now() >= Date.parse(certificate.validFrom))) return "CERT_NOT_YET_VALID";
   return !isListed && certificate.keyUsage?.includes(USAGES[peer]) === false ? "INVALID_PURPOSE" : null;
@@ -59,10 +66,24 @@ function isAuthority(certificate: X509Certificate): boolean {
   return certificate.ca || (isVersion1 && certificate.verify(certificate.publicKey));
 }
 
-/**
- * OpenSSL lets a trusted certificate sign others if it only has keyCertSign or a Netscape type, so its owner could take
- * any name. It cannot be left out, because Java's clients choose their certificate by the names that the server trusts.
- */
+/** Without basicConstraints, OpenSSL takes keyCertSign or a Netscape type for an authority's, who can take any name. */
+function claimsToSign(certificate: X509Certificate): boolean {
+  const extensions = extensionsOf(certificate);
+  // It takes version 1 for a root without verifying that it has signed itself.
+  if (extensions.size === 0) return certificate.subject === certificate.issuer;
+  if (extensions.has(BASIC_CONSTRAINTS)) return false;
+  const usage = extensions.get(KEY_USAGE);
+  return usage === undefined ? extensions.has(NETSCAPE_TYPE) : (readDer(usage).content[1]! & KEY_CERT_SIGN) !== 0;
+}
+
+/** By OID. */
+function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
+  const list = derChildren(derChild(readDer(raw), 0)).find(({ tag }) => tag === EXTENSIONS_TAG);
+  const extensions = list === undefined ? [] : derChildren(derChild(list, 0));
+  return new Map(extensions.map((it) => [oidText(derChild(it, 0)), derChildren(it).at(-1)!.content]));
+}
+
+/** It cannot be left out, because Java's clients choose their certificate by the names that the server trusts. */
 function unableToSign({ raw }: X509Certificate): string {
   const lines = Buffer.concat([raw, REJECTED_FOR_ANY_USE])
     .toString("base64")
