@@ -42,7 +42,13 @@ spec:
     spec:
       automountServiceAccountToken: false
       securityContext:
-        { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+        {
+          runAsNonRoot: true,
+          runAsUser: 1000,
+          runAsGroup: 1000,
+          fsGroup: 1000,
+          seccompProfile: { type: RuntimeDefault },
+        }
       # Two servers on one node would lose the quorum together. Remove this for a trial on fewer nodes.
       affinity:
         podAntiAffinity:
@@ -54,7 +60,8 @@ spec:
         - name: zoetrope
           image: zoetrope
           imagePullPolicy: IfNotPresent
-          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          securityContext:
+            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           # See docs/guide/sizing.md. A limit on the CPU would pause the server.
           resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
           # The number of the pod, counted from 1, is the server's id.

@@ -3,6 +3,7 @@
  * and one more packet or disk operation changes the table. `vitest -u` writes it anew.
  */
 import { readFileSync } from "node:fs";
+import { execa } from "execa";
 import { expect, test } from "vitest";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import type { ClientInputs } from "../../src/client/io.ts";
@@ -94,7 +95,10 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
   const page = inCheckout("docs/evidence/work-counts.md");
-  await expect(
-    readFileSync(page, "utf8").replace(/^\| work \|.*\n(\|.*\n)*/m, `${lines.join("\n")}\n`),
-  ).toMatchFileSnapshot(page);
+  const input = readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, `${lines.join("\n")}\n`);
+  const formatted = await execa(inCheckout("node_modules/.bin/biome"), ["format", `--stdin-file-path=${page}`], {
+    input,
+    stripFinalNewline: false,
+  });
+  await expect(formatted.stdout).toMatchFileSnapshot(page);
 });

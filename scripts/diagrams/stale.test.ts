@@ -85,9 +85,10 @@ test.for(VIEWS)("an arrow of $name begins at its transition's state, or says in 
       const outside = Math.max(x - start.x, start.x - x - width, y - start.y, start.y - y - height);
       expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
       const words = label!.content.blocks[0]!.rows.flatMap(({ line }) => line.spans.map(({ text }) => text)).join(" ");
-      for (const { key } of edge.transitions) {
+      const ofBox = edge.transitions.filter(({ key }) => isWithin(edge.from, key.split(" ")[0]!));
+      for (const { key, trigger } of edge.transitions) {
         const source = key.split(" ")[0]!;
-        if (isWithin(edge.from, source)) continue;
+        if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) continue;
         expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
         if (placed === overview) expect(state.children, key).toEqual([]);
       }

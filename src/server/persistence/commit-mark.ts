@@ -11,7 +11,7 @@ import { type Job, remove, wait, write } from "./job.ts";
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 /**
- * A write for every group would cost a busy ensemble a third more CPU time, and one with light load a seventh. So a token
+ * A write for every group would cost a busy ensemble a third more CPU time, and one with light load a tenth. So a token
  * bucket of size `burst` allows one in `everyMs`. While later txns are under way, writes are `apartMs` apart.
  */
 const IN_ENSEMBLE = { everyMs: 100, burst: 500, apartMs: 10 };
