@@ -3,7 +3,6 @@
  * and one more packet or disk operation changes the table. `vitest -u` writes it anew.
  */
 import { readFileSync } from "node:fs";
-import { execa } from "execa";
 import { expect, test } from "vitest";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import type { ClientInputs } from "../../src/client/io.ts";
@@ -28,7 +27,16 @@ type Counts = Record<(typeof COLUMNS)[number], number>;
 const SERVER_NAMES = ["follower 1", "follower 2", "leader"];
 
 const nothing = () => Object.fromEntries(COLUMNS.map((column) => [column, 0])) as Counts;
-const row = (cells: readonly unknown[]) => `| ${cells.join(" | ")} |`;
+
+function markdown(rows: readonly (readonly string[])[]): string {
+  const widths = rows[0]!.map((_, at) => Math.max(...rows.map((cells) => cells[at]!.length)));
+  const ruled = rows.toSpliced(
+    1,
+    0,
+    widths.map((width) => "-".repeat(width)),
+  );
+  return ruled.map((cells) => `| ${cells.map((cell, at) => cell.padEnd(widths[at]!)).join(" | ")} |\n`).join("");
+}
 
 function add(counts: Counts, input: Input, effects: readonly Effect[]): void {
   if (input.type === "TURN_ENDED") counts["loop turns"]++;
@@ -58,7 +66,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   const clientOf = (id: number) => connect(`s${id}:${CLIENT_PORT}`, { world, sessionTimeoutMs: 600_000 });
   const waitUntil = (atMs: number) => clock.until(() => false, atMs - clock.nowMs);
   const steps = () => sim.servers.map(({ server }) => server!.counters.chartSteps);
-  const lines = [row(["work", "server", ...COLUMNS]), row(["---", "---", ...COLUMNS.map(() => "--:")])];
+  const rows = [["work", "server", ...COLUMNS]];
   /** Begins just after a beat and a tick, so that a short window has none of them. */
   const count = async (work: string, windowMs: number, act: () => Promise<unknown>): Promise<void> => {
     const fromMs = Math.ceil(clock.nowMs / 1000) * 1000 + 15;
@@ -69,7 +77,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
     await waitUntil(fromMs + windowMs);
     for (const [at, own] of counts.entries()) {
       own["chart steps"] = steps()[at]! - before[at]!;
-      lines.push(row([at === 0 ? work : "", SERVER_NAMES[at], ...Object.values(own)]));
+      rows.push([at === 0 ? work : "", SERVER_NAMES[at], ...Object.values(own)].map(String));
     }
   };
   const write = (zk: ZooKeeper) => zk.setData("/node", Buffer.alloc(100));
@@ -95,10 +103,5 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
   const page = inCheckout("docs/evidence/work-counts.md");
-  const input = readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, `${lines.join("\n")}\n`);
-  const formatted = await execa(inCheckout("node_modules/.bin/biome"), ["format", `--stdin-file-path=${page}`], {
-    input,
-    stripFinalNewline: false,
-  });
-  await expect(formatted.stdout).toMatchFileSnapshot(page);
+  await expect(readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdown(rows))).toMatchFileSnapshot(page);
 });

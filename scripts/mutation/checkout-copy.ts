@@ -17,8 +17,6 @@ const COPIED = [
   "linearizability",
   "test",
   "docs/evidence",
-  ".gitignore",
-  "biome.json",
   "package.json",
   "tsconfig.json",
   "tsconfig.build.json",
