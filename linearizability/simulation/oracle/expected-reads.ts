@@ -33,7 +33,8 @@ export function expectedRead(request: Request, reader: Reader): Answer {
   const { tree, caller, session, watches } = reader;
   switch (request.type) {
     case OpCode.sync:
-      return { path: request.path };
+      // All simulated leaders are Zoetrope, so they confirm (decision 12).
+      return { path: request.path?.replace(/(\/zoetrope-confirmed)\?$/, "$1!") ?? null };
     case OpCode.whoAmI:
       return { clientInfo: caller.ids.map(({ scheme, id }) => ({ authScheme: scheme, user: id.split(":")[0] })) };
     case OpCode.getEphemerals:
