@@ -31,9 +31,9 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
     images = await buildImages(directory);
-  }, 600_000);
+  }, 1_200_000);
 
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+  afterAll(() => rmSync(directory, { recursive: true, force: true }), 600_000);
 
   /** Writes through the first server, replaces all containers, and reads through the last. */
   async function survives(deployment: Deployment, specs: readonly ContainerSpec[], ...server: string[]) {

@@ -1,20 +1,29 @@
 /** `zoetrope purge`, which zkCleanup.sh runs (PurgeTxnLog). */
+import { existsSync } from "node:fs";
+import { readText } from "../../../host/config/load-config.ts";
+import { diskDirs } from "../../../host/disk/disk.ts";
+import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
 import { finished } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
-import { historyOf, openDirectory } from "./places.ts";
+import { openDirectory } from "./places.ts";
 
 export const purgeCommandLine = commandLine(
   "zoetrope purge",
   "Removes old snapshots, and the logs that only they need, as autopurge does. The server may be running.",
 )
-  .argument("<directory>", "a server's zoo.cfg or dataDir")
+  .argument("<config>", "the server's zoo.cfg")
   .requiredOption("-n, --count <n>", "number of snapshots to keep, at least 3", integer(3));
 
-export async function purge(where: string, { count }: OptionsOf<typeof purgeCommandLine>): Promise<number> {
-  const { dirs, file } = historyOf(where);
-  if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
+export async function purge(config: string, { count }: OptionsOf<typeof purgeCommandLine>): Promise<number> {
+  // The other settings may need flags and secrets that only the server has.
+  const settings = parseProperties(readText(config, "configuration"));
+  const setting = (name: string) => settings.findLast(({ key }) => key === name)?.value.trim();
+  const dataDir = setting("dataDir");
+  if (!dataDir) throw new Refusal(`${config} has no dataDir.`);
+  const dirs = diskDirs(dataDir, setting("dataLogDir") || dataDir);
+  for (const path of [dirs.snap, dirs.log]) if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
   await using open = openDirectory(dirs);
   await finished(
     removeOldFiles(open.directory.disk, count, ({ data }) => process.stdout.write(`Removing ${data?.["files"]}\n`)),
