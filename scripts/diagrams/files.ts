@@ -17,7 +17,7 @@ import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { MESSAGES } from "./messages.ts";
-import { placeInFull, placeView } from "./overview.ts";
+import { placeView } from "./overview.ts";
 import { overviewSvg } from "./overview-svg.tsx";
 import { mermaidSource, scxmlSource, statelySource } from "./portable.ts";
 import { SpecPlaces } from "./spec-places.ts";
@@ -28,9 +28,8 @@ import { figureOfView, VIEWS } from "./views.ts";
 export const COMMITTED = { directory: inCheckout("docs/charts"), files: /\.(svg|md)$/ };
 
 export interface DrawnFiles {
-  /** By the name of the view: the layouts of the viewer, the overview, and the one with everything. */
+  /** By the name of the view: the layouts of the viewer, which begin with the overview, and the one with everything. */
   readonly layouts: ReadonlyMap<string, readonly Placed[]>;
-  readonly overviews: ReadonlyMap<string, Placed>;
   readonly details: ReadonlyMap<string, Placed>;
   /** Content by file name. */
   readonly files: ReadonlyMap<string, string>;
@@ -57,15 +56,7 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const data = readJsonFile(CoverageData, coverageFile);
   const { atlas, layouts } = await drawnAtlas(data);
   const files = new Map<string, string>();
-  const overviews = new Map<string, Placed>();
-  for (const view of VIEWS) {
-    const placed = await placeInFull(figureOfView(view, true));
-    overviews.set(view.name, placed);
-    files.set(
-      `${view.name}.svg`,
-      overviewSvg(atlasLayout(placed, atlas.charts[charts.indexOf(view.chart)]!), view.name),
-    );
-  }
+  for (const { name, layouts } of atlas.views) files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
   for (const { machine, sources } of charts) {
     const drawn = drawnChart(machine, sources);
     files.set(`${machine.id}.machine.js`, statelySource(drawn));
@@ -86,7 +77,7 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
   const style = stylesOf("player/style.css", "charts/style.css");
   files.set("index.html", viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas));
-  return { layouts, overviews, details, files };
+  return { layouts, details, files };
 }
 
 /** Replaces the content of a directory. */

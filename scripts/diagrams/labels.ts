@@ -7,10 +7,10 @@ import { stateAt } from "./figures.ts";
 import { BROADCAST } from "./messages.ts";
 import { type Line, NBSP, type Span, widthOf, wrap } from "./text.ts";
 
-/** Each says more than the one before: events; their guards; what they send and write. */
-export type Wording = "events" | "guards" | "actions";
+/** Only the events, or also their guards and what they send and write. */
+export type Wording = "events" | "actions";
 
-const WIDEST_ROW = 430;
+const WIDEST_ROW = { events: 250, actions: 430 };
 
 const unbroken = (text: string): string => text.replaceAll(" ", NBSP);
 const sourceOf = ({ key }: DrawnTransition): string => key.slice(0, key.indexOf(" "));
@@ -30,9 +30,9 @@ function actionsOf(effects: readonly string[]): Span[] {
   return text === "" ? [] : [{ style: "effect", text: `/${NBSP}${text}` }];
 }
 
-/** The name of a state. With "actions", also what a state without children does on entry and in Zab's broadcast. */
+/** The name of a state. For one without children, also what it does in Zab's broadcast, and with "actions" on entry. */
 export function textOf({ title, children, entry, hot }: DrawnState, wording: Wording): Content {
-  const onEntry = actionsOf(entry);
+  const onEntry = wording === "actions" ? actionsOf(entry) : [];
   const reactions = Object.entries(BROADCAST).flatMap(([handler, text]) =>
     hot
       .filter((it) => it.handler === handler)
@@ -43,7 +43,7 @@ export function textOf({ title, children, entry, hot }: DrawnState, wording: Wor
   );
   const rows: Span[][] =
     onEntry.length === 0 ? reactions : [[{ style: "note", text: "entry" }, ...onEntry], ...reactions];
-  const lines = wording === "actions" && children.length === 0 ? rows.flatMap((row) => wrap(row, WIDEST_ROW)) : [];
+  const lines = children.length === 0 ? rows.flatMap((row) => wrap(row, WIDEST_ROW[wording])) : [];
   const name = wrap([{ style: "name", text: title }], Number.POSITIVE_INFINITY);
   return contentOf([...name, ...lines], NAME_PADDING, BOX_HEIGHT + lines.length * ROW_HEIGHT);
 }

@@ -1,4 +1,4 @@
-/** Lays a chart out: for one screen of the viewer, and with its actions for a page. It tries several arrangements. */
+/** Lays a chart out, so that every arrow begins and ends at its own states. It tries several arrangements. */
 import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api.js";
 import { isWithin } from "../../src/web/viewer/atlas.ts";
@@ -13,38 +13,26 @@ import { flaws } from "./legible.ts";
 import { widthOf } from "./text.ts";
 
 const PAGE_WIDTH = 1100;
-const SCREEN = { width: 1280, height: 720 };
-/** A role shows all its states, even if the viewer must shrink them. */
-const ROOM_OF_ROLE = { width: 1600, height: 900 };
-/** The height in px that is left below the viewer's bar. */
-const VIEWER_HEIGHT = 684;
-
-type Direction = "DOWN" | "RIGHT";
 
 interface Arrangement {
-  /**
-   * By depth. With one, all levels are laid out together. With several, each box is laid out by itself, and an arrow
-   * that leaves it begins at its border, with a label that names its source.
-   */
-  readonly directions: readonly Direction[];
+  readonly direction: "DOWN" | "RIGHT";
   /** Widest label in px. Longer names of events are broken after an underscore. */
   readonly label: number;
-  /** The same between the outermost states, if it differs. */
-  readonly outerLabel?: number;
-  /** Whether only the arrows between the outermost states name their guards. */
-  readonly terse?: true;
-  readonly wording?: Wording;
+  readonly wording: Wording;
 }
 
-/** The plainer ones first. */
-const ARRANGEMENTS: readonly Arrangement[] = [
-  { directions: ["RIGHT"], label: 190 },
-  { directions: ["DOWN"], label: 190 },
-  { directions: ["DOWN", "DOWN"], label: 190 },
-  { directions: ["DOWN", "RIGHT", "DOWN"], label: 125, outerLabel: 900, terse: true },
-  { directions: ["DOWN"], label: 400, terse: true },
-  { directions: ["RIGHT", "DOWN"], label: 110 },
-  { directions: ["RIGHT", "DOWN", "RIGHT", "DOWN"], label: 125 },
+const FULL: readonly Arrangement[] = [
+  { direction: "RIGHT", label: 190, wording: "actions" },
+  { direction: "DOWN", label: 200, wording: "actions" },
+  { direction: "DOWN", label: 140, wording: "actions" },
+  { direction: "RIGHT", label: 110, wording: "actions" },
+];
+
+/** For a role or a wide chart that stands beside others, or in a column of a page. */
+const NARROW: readonly Arrangement[] = [
+  { direction: "DOWN", label: 90, wording: "events" },
+  { direction: "DOWN", label: 150, wording: "events" },
+  { direction: "DOWN", label: 200, wording: "events" },
 ];
 
 const elk = new ELK.default();
@@ -62,80 +50,42 @@ const SPACING = {
   "elk.layered.nodePlacement.strategy": "NETWORK_SIMPLEX",
 };
 
-/** For a role or a wide chart that stands beside others, or in a column of a page. */
-const NARROW: Arrangement = { directions: ["DOWN", "DOWN"], label: 125, outerLabel: 250, terse: true };
-
 /**
- * The overview, then a layout for each other way to close boxes, for the viewer. They have the overview's arrangement
- * where that is legible, so that states stay near their places when a box is opened.
+ * The overview, which has all states and may be longer than a screen. Then, for the viewer, each way to close boxes.
  * @param role path of the state that stays open; "" if there is none
- * @throws Error if no overview fits the screen, or no arrangement is legible
  */
 export async function placeView(whole: DrawnChart, role: string): Promise<Placed[]> {
-  const overview = await placeOverview(whole, role === "" ? SCREEN : ROOM_OF_ROLE);
-  const layouts = [overview.placed];
-  const isWide = role !== "" || overview.placed.width > 4 * overview.placed.height;
+  const overview = await placeLegibly(whole, whole, FULL);
+  const layouts = [overview];
+  const isWide = role !== "" || overview.width > 4 * overview.height;
+  // States stay near their places when a box is closed.
+  const alike = overview.height > overview.width / 2 ? FULL.slice(1) : FULL;
   for (const closed of waysToClose(stateAt(whole.root, role))) {
     const figure = closing(whole, closed);
-    if (String(closed) !== String(overview.closed))
-      layouts.push(await placeLegibly(figure, whole, [overview.arrangement, ...ARRANGEMENTS]));
-    if (isWide) layouts.push(await placeLegibly(figure, whole, [NARROW, ...ARRANGEMENTS]));
+    if (closed.length > 0) layouts.push(await placeLegibly(figure, whole, alike));
+    if (isWide) layouts.push(await placeLegibly(figure, whole, NARROW));
   }
   return layouts;
 }
 
-/** For a page, which can be long: no box is closed for want of room, and every arrow begins and ends at its own states. */
-export async function placeInFull(whole: DrawnChart): Promise<Placed> {
-  const tried: Placed[] = [];
-  for (const [direction, label] of [
-    ["RIGHT", 190],
-    ["DOWN", 200],
-    ["DOWN", 140],
-    ["RIGHT", 110],
-  ] as const)
-    tried.push(await arrange(whole, whole, { directions: [direction], label, wording: "actions" }));
-  const legible = tried.filter((placed) => flaws(placed).length === 0);
-  return legible.find(({ width }) => width <= PAGE_WIDTH) ?? legible.sort((a, b) => a.width - b.width)[0] ?? tried[0]!;
-}
-
-/** If no arrangement fits the screen, it closes the innermost boxes and tries again. */
-async function placeOverview(whole: DrawnChart, room: typeof SCREEN) {
-  const depthOf = ({ path }: DrawnState): number => (path === "" ? 0 : path.split(".").length);
-  const states = statesIn(whole.root);
-  for (let depth = Math.max(...states.map(depthOf)); depth > 0; depth--) {
-    const closed = states.filter((it) => it.children.length > 0 && depthOf(it) === depth).map(({ path }) => path);
-    const fitting = [];
-    for (const arrangement of ARRANGEMENTS) {
-      const placed = await arrange(closing(whole, closed), whole, arrangement);
-      const [flaw] = flaws(placed);
-      if (placed.width > room.width || placed.height > room.height || flaw !== undefined) continue;
-      if (placed.width <= SCREEN.width && placed.height <= VIEWER_HEIGHT) return { placed, arrangement, closed };
-      fitting.push({ placed, arrangement, closed });
-    }
-    if (fitting[0] !== undefined) return fitting[0];
-  }
-  // The build must not fail for the sake of a picture. A test reports it.
-  return { placed: await arrange(whole, whole, NARROW), arrangement: NARROW, closed: [] };
-}
-
+/** The first that fits a page, or the narrowest. The build must not fail for the sake of a picture: a test reports flaws. */
 async function placeLegibly(figure: DrawnChart, whole: DrawnChart, arrangements: readonly Arrangement[]) {
+  const tried: Placed[] = [];
   for (const arrangement of arrangements) {
     const placed = await arrange(figure, whole, arrangement);
-    if (flaws(placed).length === 0) return placed;
+    if (placed.width <= PAGE_WIDTH && flaws(placed).length === 0) return placed;
+    tried.push(placed);
   }
-  return arrange(figure, whole, NARROW);
+  return tried.sort((a, b) => flaws(a).length - flaws(b).length || a.width - b.width)[0]!;
 }
 
 async function arrange(
   figure: DrawnChart,
   whole: DrawnChart,
-  { directions, label, outerLabel = label, terse, wording = "guards" }: Arrangement,
+  { direction, label, wording }: Arrangement,
 ): Promise<Placed> {
-  const isFlat = directions.length === 1;
   const all = statesIn(figure.root);
-  const shown = merged(
-    figure.edges.map((edge) => (isFlat ? toInitial(figure, edge) : lifted(toInitial(figure, edge)))),
-  );
+  const shown = merged(figure.edges.map((edge) => toInitial(figure, edge)));
   const back = backEdges(shown, all);
   const nodes = new Map<string, ElkNode & { children: ElkNode[]; edges: ElkExtendedEdge[] }>();
   const drawn = new Map<string, { readonly edge: DrawnEdge; readonly content: Content }>();
@@ -145,7 +95,6 @@ async function arrange(
     const { width, height } = textOf(state, wording);
     if (state.children.length === 0) return marker(`state ${state.path}`, width, height);
     const [top, side] = depth === 0 ? [4, 4] : [BOX_HEIGHT + 2, 7];
-    const direction = directions[Math.min(depth, directions.length - 1)] as string;
     const node = {
       id: `state ${state.path}`,
       children: [] as ElkNode[],
@@ -156,7 +105,7 @@ async function arrange(
         "elk.padding": `[top=${top},left=${side},bottom=${side},right=${side}]`,
         "elk.nodeSize.constraints": "MINIMUM_SIZE",
         // In a joint layout from the top down, ELK rotates the figure but not this option.
-        "elk.nodeSize.minimum": isFlat && direction === "DOWN" ? `(0,${width})` : `(${width},0)`,
+        "elk.nodeSize.minimum": direction === "DOWN" ? `(0,${width})` : `(${width},0)`,
       },
     };
     nodes.set(state.path, node);
@@ -172,8 +121,7 @@ async function arrange(
   const root = nodeOf(figure.root, 0);
 
   for (const [index, edge] of shown.entries()) {
-    const leavesRole = directions.length > 1 && !edge.from.includes(".");
-    const content = labelOf(whole, edge, leavesRole ? outerLabel : label, terse && !leavesRole ? "events" : wording);
+    const content = labelOf(whole, edge, label, wording);
     const ends = [`${isInward(edge) ? "anywhere" : "state"} ${edge.from}`, `state ${edge.to}`];
     const [source, target] = back.has(edge) ? ends.reverse() : ends;
     const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
@@ -183,7 +131,7 @@ async function arrange(
   }
 
   const layoutOptions = {
-    "elk.hierarchyHandling": isFlat ? "INCLUDE_CHILDREN" : "SEPARATE_CHILDREN",
+    "elk.hierarchyHandling": "INCLUDE_CHILDREN",
     "elk.json.shapeCoords": "ROOT",
     "elk.json.edgeCoords": "ROOT",
   };
@@ -233,12 +181,4 @@ function commonParent(edge: DrawnEdge): string {
 function toInitial(figure: DrawnChart, edge: DrawnEdge): DrawnEdge {
   const [initial] = stateAt(figure.root, edge.to).initial;
   return isWithin(edge.from, edge.to) && initial !== undefined ? toInitial(figure, { ...edge, to: initial }) : edge;
-}
-
-/** The same arrow between the two boxes, side by side, that contain its ends. */
-function lifted(edge: DrawnEdge): DrawnEdge {
-  const parent = commonParent(edge);
-  const depth = parent === "" ? 1 : parent.split(".").length + 1;
-  const [from, to] = [edge.from, edge.to].map((path) => path.split(".").slice(0, depth).join("."));
-  return { ...edge, from: from!, to: to! };
 }

@@ -36,8 +36,7 @@ test("every attribute in an XML file has a value", () => {
 
 describe("figures are legible: text fits, nothing overlaps, no line runs through words", () => {
   test.for(VIEWS)("$name", ({ name }) => {
-    for (const placed of [...drawn.layouts.get(name)!, drawn.overviews.get(name)!, drawn.details.get(name)!])
-      expect(flaws(placed)).toEqual([]);
+    for (const placed of [...drawn.layouts.get(name)!, drawn.details.get(name)!]) expect(flaws(placed)).toEqual([]);
   });
 
   test("the legend", () => {
@@ -50,14 +49,6 @@ describe("figures are legible: text fits, nothing overlaps, no line runs through
 
   test("no text is smaller than 12 px", () => {
     expect(Math.min(...Object.values(FONT_SIZE))).toBeGreaterThanOrEqual(12);
-  });
-});
-
-describe.for(VIEWS)("the viewer's first layout of $name", (view) => {
-  test("fits 1280 × 720, that of a role at four fifths of its size, and is legible", () => {
-    const placed = drawn.layouts.get(view.name)![0]!;
-    const scale = view.role === "" ? 1 : 0.8;
-    expect([placed.width * scale <= 1280, placed.height * scale <= 720, flaws(placed)]).toEqual([true, true, []]);
   });
 });
 
@@ -75,25 +66,29 @@ test.for(VIEWS.filter(({ role }) => role !== ""))(
   },
 );
 
-test.for(VIEWS)("an arrow of $name begins at its transition's state, or says in which it does", ({ name }) => {
-  const overview = drawn.overviews.get(name)!;
-  for (const placed of [overview, ...drawn.layouts.get(name)!])
-    for (const { edge, points, label } of placed.edges) {
-      if (edge === undefined || isWithin(edge.to, edge.from)) continue;
-      const { x, y, width, height, state } = placed.states.find((it) => it.state.path === edge.from)!;
-      const [start] = points as [{ x: number; y: number }];
-      const outside = Math.max(x - start.x, start.x - x - width, y - start.y, start.y - y - height);
-      expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
-      const words = label!.content.blocks[0]!.rows.flatMap(({ line }) => line.spans.map(({ text }) => text)).join(" ");
-      const ofBox = edge.transitions.filter(({ key }) => isWithin(edge.from, key.split(" ")[0]!));
-      for (const { key, trigger } of edge.transitions) {
-        const source = key.split(" ")[0]!;
-        if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) continue;
-        expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
-        if (placed === overview) expect(state.children, key).toEqual([]);
+test.for(VIEWS)(
+  "an arrow of $name begins at its transition's state, or at a closed box with the name of that state",
+  ({ name }) => {
+    for (const placed of drawn.layouts.get(name)!)
+      for (const { edge, points, label } of placed.edges) {
+        if (edge === undefined || isWithin(edge.to, edge.from)) continue;
+        const { x, y, width, height, state } = placed.states.find((it) => it.state.path === edge.from)!;
+        const [start] = points as [{ x: number; y: number }];
+        const outside = Math.max(x - start.x, start.x - x - width, y - start.y, start.y - y - height);
+        expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
+        const words = label!.content.blocks[0]!.rows.flatMap(({ line }) => line.spans.map(({ text }) => text)).join(
+          " ",
+        );
+        const ofBox = edge.transitions.filter(({ key }) => isWithin(edge.from, key.split(" ")[0]!));
+        for (const { key, trigger } of edge.transitions) {
+          const source = key.split(" ")[0]!;
+          if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) continue;
+          expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
+          expect(state.children, key).toEqual([]);
+        }
       }
-    }
-});
+  },
+);
 
 test("the overviews of leader and follower show the broadcast, and the way back to the election", () => {
   const expected = {

@@ -49,18 +49,18 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       return { x, y, right, bottom, scale: (it as SVGGElement).getCTM()?.a ?? 0 };
     });
 
-  test("opens on a role, and shows each view whole and legibly", async () => {
+  test("opens on a role, and shows each view legibly from its top, and whole on request", async () => {
     await page.goto(INDEX);
     await pane("follower").waitFor();
     for (const { name, role } of VIEWS) {
       if (role === "") await page.getByLabel("Other charts").selectOption(name);
       else await page.getByRole("link", { name, exact: true }).click();
       await pane(name).waitFor();
-      await expect
-        .poll(async () => (await drawing()).scale, { message: name })
-        .toBeGreaterThan({ recovery: 0.95, follower: 0.8, observer: 0.8 }[name] ?? 0.999);
-      const { x, y, right, bottom } = await drawing();
-      expect([x > -1, y > 0, right < SCREEN.width + 1, bottom < SCREEN.height + 1], name).not.toContain(false);
+      await expect.poll(async () => (await drawing()).scale, { message: name }).toBeGreaterThan(0.85);
+      const { x, y, right } = await drawing();
+      expect([x > -1, y > 0, right < SCREEN.width + 1], name).not.toContain(false);
+      await button("Fit").click();
+      await expect.poll(async () => (await drawing()).bottom).toBeLessThan(SCREEN.height + 1);
     }
   });
 
@@ -87,6 +87,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("an arrow shows its action of the proof, which leads to its source and back to the chart", async () => {
     await page.goto(INDEX);
+    await pane("follower").hover();
+    await page.mouse.wheel(0, 600);
     await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
     await details().getByText("Implements ackNewLeader of the proof").click();
     await details().getByText("the leader's history is on the disk").waitFor();
@@ -147,7 +149,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await pane("peer").waitFor();
   });
 
-  test("a search leads to a state in a closed box of another chart, and its address leads there again", async () => {
+  test("a search leads to a state of another chart, and its address leads there again", async () => {
     await page.goto(INDEX);
     await pane("follower").waitFor();
     await page.keyboard.press("/");
@@ -178,6 +180,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     for (const name of [...events, "NEWLEADER [wantedEpoch]", "HISTORY_LOGGED", "CURRENT_EPOCH_WRITTEN", "UPTODATE"])
       await fire(name);
     expect(await labels(".walked")).toEqual(["following.broadcast"]);
+    await expect.poll(async () => (await button("following.broadcast").boundingBox())!.y).toBeLessThan(SCREEN.height);
+    expect(await button("following.broadcast").textContent()).toMatch(/PROPOSAL.*send ACK.*COMMIT/s);
     await details().getByText("Fired UPTODATE: packet.send ACK, learner.open.").waitFor();
     await button("Step back").click();
     await expect.poll(() => labels(".walked")).toEqual(["following.synchronization.awaitingUpToDate"]);

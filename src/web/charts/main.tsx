@@ -96,9 +96,9 @@ function Help({ view }: { readonly view: View }) {
         begins in one or all of its states. Events that change no state are listed in the details.
       </p>
       <p>
-        Drag to pan, and use the wheel to zoom. Keys: Tab goes to the next arrow or state, Enter selects it, the space
-        bar opens or closes it, Escape closes the details. Arrow keys pan, + and − zoom, 0 shows all, / searches. The
-        page's address is a link to the selection.
+        Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow or state, Enter
+        selects it, the space bar opens or closes it, Escape closes the details. Arrow keys pan, + and − zoom, 0 shows
+        all, / searches. The page's address is a link to the selection.
       </p>
       <p>
         Files of {view.name}: <a href={`${view.name}.svg`}>overview</a>,{" "}

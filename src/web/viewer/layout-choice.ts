@@ -17,6 +17,12 @@ export function scaleToFit(layout: Layout, room: Size): number {
   return Math.min(LARGEST, room.width / layout.width, room.height / layout.height);
 }
 
+/** The same if that is legible. Otherwise only the whole width is seen. */
+export function scaleToRead(layout: Layout, room: Size): number {
+  const whole = scaleToFit(layout, room);
+  return whole >= LEGIBLE ? whole : Math.min(1, room.width / layout.width);
+}
+
 export function canOpen({ layouts }: View, path: string): boolean {
   return layouts.some(({ boxes }) => boxes.some((box) => box.path === path && isOpen(box)));
 }

@@ -1,8 +1,8 @@
-/** One view of a chart. It shows the whole chart until the reader zooms or pans, and opens and closes its boxes. */
+/** One view of a chart. The reader zooms and pans it, and opens and closes its boxes. */
 import { select } from "d3-selection";
-import { zoom, zoomIdentity } from "d3-zoom";
+import { zoom, zoomIdentity, zoomTransform } from "d3-zoom";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type Arrow, type Box, type Chart, isWithin, type Transition, type View } from "./atlas.ts";
+import { type Area, type Arrow, type Box, type Chart, isWithin, type Transition, type View } from "./atlas.ts";
 import {
   canClose,
   canOpen,
@@ -12,6 +12,7 @@ import {
   revealing,
   type Size,
   scaleToFit,
+  scaleToRead,
 } from "./layout-choice.ts";
 import { isOpen, Picture } from "./picture.tsx";
 
@@ -29,7 +30,7 @@ export interface PaneProps {
   readonly marked: readonly Transition[];
   /** Whether it closes boxes by itself to keep the text legible. Otherwise it begins with the overview. */
   readonly isCramped: boolean;
-  /** Whether the wheel scrolls the page, and zooms only with Ctrl. */
+  /** Whether the wheel scrolls the page instead of the chart. With Ctrl it zooms. */
   readonly scrolls: boolean;
   choose(subject: Subject): void;
 }
@@ -60,32 +61,51 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
   };
 
   const [transform, setTransform] = useState(zoomIdentity);
-  const isFitted = useRef(true);
+  const firstScale = isCramped ? scaleToFit : scaleToRead;
+  /** How the scale follows the room; null once the reader has zoomed. */
+  const scaling = useRef<typeof scaleToFit | null>(firstScale);
   const zoomer = useMemo(
     () =>
       zoom<SVGSVGElement, unknown>()
         .scaleExtent([0.1, 6])
         .clickDistance(4)
-        .filter((event: MouseEvent) => (event.type === "wheel" ? event.ctrlKey || !scrolls : !event.button))
+        .filter((event: MouseEvent) => (event.type === "wheel" ? event.ctrlKey : !event.button))
         .on("zoom", (event) => {
-          isFitted.current = false;
+          if (event.sourceEvent?.type === "wheel") scaling.current = null;
           setTransform(event.transform);
         }),
-    [scrolls],
+    [],
   );
   const surface = () => select(svg.current as SVGSVGElement);
-  const showAll = (): void => {
-    const scale = scaleToFit(layout, room);
-    const [x, y] = [(room.width - scale * layout.width) / 2, (room.height - scale * layout.height) / 2];
-    zoomer.transform(surface(), zoomIdentity.translate(x, y).scale(scale));
-    isFitted.current = true;
+  /** A chart that is longer than the room keeps the line that is at its top. */
+  const show = (scaleOf: typeof scaleToFit): void => {
+    const [scale, before] = [scaleOf(layout, room), zoomTransform(svg.current!)];
+    const spare = room.height - scale * layout.height;
+    const y = spare >= 0 ? spare / 2 : Math.max(spare, Math.min(0, (before.y / before.k) * scale));
+    zoomer.transform(surface(), zoomIdentity.translate((room.width - scale * layout.width) / 2, y).scale(scale));
+    scaling.current = scaleOf;
   };
-  const zoomBy = (factor: number) => () => zoomer.scaleBy(surface(), factor);
+  const showAll = () => show(scaleToFit);
+  const zoomBy = (factor: number) => () => {
+    scaling.current = null;
+    zoomer.scaleBy(surface(), factor);
+  };
+  /** Brings an area that is out of sight to the middle. */
+  const reveal = ([left, top, width, height]: Area): void => {
+    const now = zoomTransform(svg.current!);
+    const shift = (from: number, length: number, size: number): number =>
+      from + length * now.k > 0 && from < size ? 0 : (size / 2 - from) / now.k;
+    zoomer.translateBy(
+      surface(),
+      shift(now.applyX(left), width, room.width),
+      shift(now.applyY(top), height, room.height),
+    );
+  };
   const panBy = (x: number, y: number) => () => zoomer.translateBy(surface(), x / transform.k, y / transform.k);
   useLayoutEffect(() => void surface().call(zoomer).on("dblclick.zoom", null), [zoomer]);
-  useLayoutEffect(showAll, [layout]);
+  useLayoutEffect(() => show(scaling.current ?? firstScale), [layout]);
   // The details take room from the pane. A reader who has zoomed in keeps that place.
-  useLayoutEffect(() => void (isFitted.current && showAll()), [room]);
+  useLayoutEffect(() => void (scaling.current && show(scaling.current)), [room]);
   const keys: Readonly<Record<string, () => void>> = {
     "+": zoomBy(ZOOM_STEP),
     "=": zoomBy(ZOOM_STEP),
@@ -99,6 +119,8 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
 
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
+  const followed = boxOf(walked[0] ?? chosenState[0] ?? chosen[0]?.from ?? active[0] ?? "");
+  useLayoutEffect(() => void (followed && reveal(followed.area)), [followed, room]);
   const drawn = new Set(layout.arrows.flatMap(({ transitions }) => transitions.map((at) => chart.transitions[at])));
   const statesByClass = {
     active,
@@ -114,6 +136,7 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
     return {
       ...button(it.path, () => choose({ state: it.path }), open),
       class: classes.map(([name]) => name).join(" "),
+      onFocus: () => reveal(it.area),
       "aria-current": classes.some(([name]) => name === "active" || name === "walked"),
     };
   };
@@ -125,6 +148,8 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
     const events = [...new Set(transitions.map(({ event }) => event))].join(", ");
     return {
       ...button(`${events} to ${transitions[0]?.to}`, () => choose({ transitions })),
+      onFocus: ({ currentTarget }: FocusEvent) =>
+        (currentTarget as Element).matches(":focus-visible") && reveal(it.label!.area),
       class: classes.map(([name]) => name).join(" "),
     };
   };
@@ -139,6 +164,7 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
         aria-label={active.length === 0 ? view.name : `${view.name}: ${active.join(", ")}`}
         tabindex={0}
         onKeyDown={(event) => press(keys, event)}
+        onWheel={({ ctrlKey, deltaX, deltaY }) => ctrlKey || scrolls || panBy(-deltaX, -deltaY)()}
       >
         <g transform={String(transform)}>
           <Picture layout={layout} controls={{ box, arrow }} />
