@@ -5,6 +5,7 @@ const SCENARIO: Scenario = {
   seed: 7,
   servers: 5,
   actions: [
+    { atMs: 0, action: { do: "writer", isOn: true } },
     { atMs: 1520.25, action: { do: "kill", server: 3 } },
     { atMs: 1600, action: { do: "cut", between: [1, 2] } },
     { atMs: 1700, action: { do: "slowDisk", server: 4, ms: 400 } },

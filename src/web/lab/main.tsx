@@ -6,17 +6,17 @@ import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
+import { Logs } from "./logs.tsx";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
 import { ScenePlayer } from "./scene-player.tsx";
 import type { Scene } from "./scenes.ts";
 import { ServerPanel } from "./server-panel.tsx";
-import { serverStatus } from "./server-status.ts";
 import { LabSession, type Pace } from "./session.ts";
 import { Stage } from "./stage.tsx";
-import { LabWorld } from "./world.ts";
+import { allCables, LabWorld } from "./world.ts";
 
 const PACES: readonly (readonly [string, Pace])[] = [
-  ["slow while something happens", "auto"],
+  ["automatic", "auto"],
   ["1 : 200", 0.005],
   ["1 : 20", 0.05],
   ["real time", 1],
@@ -55,12 +55,21 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
     setSession(next);
     select(1);
   };
-  const leader = world.servers.find(({ id }) => serverStatus(world, id).kind === "leader");
+  const leader = world.leader();
   const share = async (): Promise<void> => {
     location.hash = linkOf(session.scenario);
     await navigator.clipboard?.writeText(location.href).catch(() => undefined);
     setCopied(true);
     setTimeout(() => setCopied(false), 2000);
+  };
+  const isWhole = world.cuts.size === 0;
+  const switchCables = (): void => {
+    const actions = isWhole
+      ? allCables(world, leader!.id, "cut")
+      : [...world.cuts].map(
+          (cable) => ({ do: "join", between: cable.split("-").map(Number) as [number, number] }) as const,
+        );
+    for (const action of actions) session.act(action);
   };
   const hosts = world.servers.map(({ name }) => name);
 
@@ -107,6 +116,17 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
         >
           Kill the leader
         </button>
+        <button type="button" class="danger" disabled={isWhole && leader === undefined} onClick={switchCables}>
+          {isWhole ? "Cut off the leader" : "Mend all cables"}
+        </button>
+        <label>
+          <input
+            type="checkbox"
+            checked={world.writer.isOn}
+            onChange={() => session.act({ do: "writer", isOn: !world.writer.isOn })}
+          />{" "}
+          Write
+        </label>
         <button type="button" onClick={() => begin(new LabSession())}>
           Start again
         </button>
@@ -132,6 +152,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
             select={select}
             toggleCable={(between, isCut) => session.act({ do: isCut ? "cut" : "join", between })}
           />
+          <Logs world={world} />
           <ShellPanel
             lines={session.lines}
             prompt={session.prompt}

@@ -24,7 +24,8 @@ export interface Message {
 /** @returns null for bytes without a message of their own, such as the start of a connection */
 export function messageOf(transmission: Transmission): Message | null {
   const { from, to, port, bytes, sentMs, arrivesMs } = transmission;
-  const told = namesIn(port, bytes);
+  const isFromServer = /^s\d/.test(from);
+  const told = namesIn(port, bytes).map((name) => (name === "request" && isFromServer ? "reply" : name));
   if (told.length === 0) return null;
   const counts = new Map<string, number>();
   for (const name of told) counts.set(name, (counts.get(name) ?? 0) + 1);

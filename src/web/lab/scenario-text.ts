@@ -14,7 +14,11 @@ export interface Scenario {
   readonly actions: readonly TimedAction[];
 }
 
-export const FIRST_SCENARIO: Scenario = { seed: 1, servers: 5, actions: [] };
+export const FIRST_SCENARIO: Scenario = {
+  seed: 1,
+  servers: 5,
+  actions: [{ atMs: 0, action: { do: "writer", isOn: true } }],
+};
 const MOST_SERVERS = 7;
 
 /** `5 servers, seed 1; 1520.25 kill 3; 1600 cut 1-2; 2000 type create /a b` */
@@ -45,6 +49,8 @@ function actionText(action: Action): string {
       return `${action.do} ${action.between.join("-")}`;
     case "slowDisk":
       return `slowDisk ${action.server} ${action.ms}`;
+    case "writer":
+      return `writer ${action.isOn ? "on" : "off"}`;
     case "type":
       return `type ${action.line}`;
     default:
@@ -55,6 +61,7 @@ function actionText(action: Action): string {
 function parseAction(text: string, servers: number): Action | null {
   const [, verb, rest = ""] = /^(\w+) (.+)$/.exec(text) ?? [];
   if (verb === "type") return { do: "type", line: rest };
+  if (verb === "writer") return /^(on|off)$/.test(rest) ? { do: verb, isOn: rest === "on" } : null;
   const numbers = rest.split(/[- ]/).map(Number);
   const [a = 0, b = 0] = numbers;
   const isServer = (id: number) => Number.isInteger(id) && id >= 1 && id <= servers;

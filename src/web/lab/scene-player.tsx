@@ -31,7 +31,7 @@ export function ScenePlayer({ world, scene, choose, act }: ScenePlayerProps) {
             choose(SCENES[event.currentTarget.selectedIndex - 1] ?? null);
           }}
         >
-          <option>none: do what you like</option>
+          <option>none</option>
           {SCENES.map(({ title }) => (
             <option key={title}>{title}</option>
           ))}

@@ -1,6 +1,7 @@
 /** Prepared scenes: scripted scenarios with explanations. */
+import type { TxnState } from "./log-watch.ts";
 import { serverStatus } from "./server-status.ts";
-import type { Action, LabWorld } from "./world.ts";
+import { type Action, allCables, type LabWorld } from "./world.ts";
 
 interface SceneStep {
   readonly say: string;
@@ -24,11 +25,8 @@ const followerOf = (world: LabWorld): number =>
 const serves = (world: LabWorld, id: number): boolean => ["leader", "follower"].includes(serverStatus(world, id).kind);
 const allServe = (world: LabWorld): boolean =>
   world.servers.every(({ id, running }) => !running || world.paused.has(id) || serves(world, id));
-const others = (world: LabWorld, server: number): number[] => ids(world).filter((id) => id !== server);
-const isolate = (world: LabWorld, server: number): Action[] =>
-  others(world, server).map((other) => ({ do: "cut", between: [server, other] }));
-const reconnect = (world: LabWorld, server: number): Action[] =>
-  others(world, server).map((other) => ({ do: "join", between: [server, other] }));
+const hasTxn = (world: LabWorld, id: number, state: TxnState): boolean =>
+  world.lastTxns(3).some((zxid) => world.logs[id - 1]!.stateOf(zxid) === state);
 
 /** A server id that a scene needs again in a later step. */
 const remembered = new WeakMap<LabWorld, number>();
@@ -78,24 +76,22 @@ export const SCENES: readonly Scene[] = [
     steps: [
       { ...START, say: "Three servers elect a leader." },
       {
-        say: "The leader's cables are pulled, and a client asks it to create /lost. The leader writes the proposal to its log, but no follower can acknowledge it: the client gets no answer.",
-        act: (world) => {
-          const leader = remember(world, leaderOf(world));
-          return [
-            { do: "type", line: `connect s${leader}:2181` },
-            ...isolate(world, leader),
-            { do: "type", line: "create /lost x" },
-          ];
-        },
-        until: (world) => leaders(world).some((id) => id !== recall(world)),
+        say: "A client connects to the leader. Its session is the first txn in all logs.",
+        act: (world) => [{ do: "type", line: `connect s${remember(world, leaderOf(world))}:2181` }],
+        until: (world) => ids(world).every((id) => hasTxn(world, id, "committed")) && !world.busy(),
+      },
+      {
+        say: "The leader's cables are pulled, and the client asks it to create /lost. The leader writes the proposal to its log, but no follower can acknowledge it: the client gets no answer.",
+        act: (world) => [...allCables(world, recall(world), "cut"), { do: "type", line: "create /lost x" }],
+        until: (world) => leaders(world).some((id) => id !== recall(world)) && hasTxn(world, recall(world), "logged"),
       },
       {
         say: "The other two are a quorum and have a leader of their own; the old one has stepped down, because no quorum answers it. The cables are plugged in again.",
-        act: (world) => reconnect(world, recall(world)),
-        until: (world) => allServe(world),
+        act: (world) => allCables(world, recall(world), "join"),
+        until: (world) => allServe(world) && !hasTxn(world, recall(world), "logged"),
       },
       {
-        say: "The old leader was told to cut the proposal off its log (TRUNC): it was never committed, and nobody was told that it was. `ls /` shows no /lost.",
+        say: "The old leader was told to cut the proposal off its log (TRUNC), or got a snapshot (SNAP) if the new epoch had txns already. The proposal was never committed, and nobody was told that it was. `ls /` shows no /lost.",
         act: () => [
           { do: "type", line: "connect s1:2181,s2:2181,s3:2181" },
           { do: "type", line: "ls /" },

@@ -1,7 +1,7 @@
 /** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
 import type { Message } from "./messages.ts";
 import { type ServerStatus, serverStatus } from "./server-status.ts";
-import { cableOf, type LabWorld, SHELL } from "./world.ts";
+import { cableOf, type LabWorld, SHELL, WRITER } from "./world.ts";
 
 export interface StageProps {
   readonly world: LabWorld;
@@ -13,23 +13,22 @@ export interface StageProps {
 }
 
 const WIDTH = 540;
-const HEIGHT = 520;
-const CENTER: Point = { x: 270, y: 262 };
-const RADIUS = 205;
-const SHELL_AT: Point = { x: 42, y: 490 };
+const HEIGHT = 390;
+const CENTER: Point = { x: 270, y: 200 };
+const RADIUS: Point = { x: 205, y: 145 };
+const CLIENTS: Readonly<Record<string, Point>> = { [WRITER]: { x: 40, y: 30 }, [SHELL]: { x: 40, y: 365 } };
 
 /** Server 1 is at the top, the others follow clockwise. */
 function placeOf(server: number, servers: number): Point {
   const angle = ((server - 1) / servers) * 2 * Math.PI - Math.PI / 2;
-  return { x: CENTER.x + RADIUS * Math.cos(angle), y: CENTER.y + RADIUS * Math.sin(angle) };
+  return { x: CENTER.x + RADIUS.x * Math.cos(angle), y: CENTER.y + RADIUS.y * Math.sin(angle) };
 }
 
 export function Stage({ world, selected, named, select, toggleCable }: StageProps) {
   const ids = world.servers.map(({ id }) => id);
-  const at = (host: string): Point => (host === SHELL ? SHELL_AT : placeOf(Number(host.slice(1)), ids.length));
+  const at = (host: string): Point => CLIENTS[host] ?? placeOf(Number(host.slice(1)), ids.length);
   const { nowMs } = world.clock;
   const flying = world.messages.filter((message) => message.sentMs <= nowMs && message.arrivesMs > nowMs);
-  const served = world.servers.find(({ server }) => (server?.view.connectionCount() ?? 0) > 0);
   const pairs = ids.flatMap((a) => ids.filter((b) => b > a).map((b): [number, number] => [a, b]));
   return (
     <svg class="stage" viewBox={`0 0 ${WIDTH} ${HEIGHT}`}>
@@ -44,13 +43,19 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
           toggle={toggleCable}
         />
       ))}
-      {served !== undefined && <Line class="shell-cable" from={SHELL_AT} to={placeOf(served.id, ids.length)} />}
-      <g class="shell">
-        <rect x={SHELL_AT.x - 34} y={SHELL_AT.y - 18} width={68} height={36} rx={6} />
-        <text x={SHELL_AT.x} y={SHELL_AT.y + 5}>
-          shell
-        </text>
-      </g>
+      {Object.entries(CLIENTS).map(([client, place]) => (
+        <g key={client} class="shell">
+          {world.servers
+            .filter(({ peers }) => [...peers.values()].includes(client))
+            .map(({ name }) => (
+              <Line key={name} class="shell-cable" from={place} to={at(name)} />
+            ))}
+          <rect x={place.x - 34} y={place.y - 18} width={68} height={36} rx={6} />
+          <text x={place.x} y={place.y + 5}>
+            {client}
+          </text>
+        </g>
+      ))}
       {flying.map((message) => (
         <Flying
           key={`${message.from}${message.to}${message.sentMs}${message.name}`}

@@ -1,0 +1,44 @@
+/** The ends of all logs: a row for each server, and a column for each txn that any of them has logged. */
+import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
+import type { TxnState } from "./log-watch.ts";
+import type { LabWorld } from "./world.ts";
+
+const COLUMNS = 12;
+const MEANINGS: Readonly<Record<TxnState, string>> = {
+  logged: "logged",
+  committed: "committed",
+  applied: "only in the tree",
+  truncated: "cut by TRUNC",
+  replaced: "void after SNAP",
+};
+
+export function Logs({ world }: { readonly world: LabWorld }) {
+  const shown = world.lastTxns(COLUMNS);
+  return (
+    <table class="logs" aria-label="Logs">
+      <caption>
+        {Object.entries(MEANINGS).map(([state, meaning]) => (
+          <span key={state} class={state}>
+            {meaning}
+          </span>
+        ))}
+      </caption>
+      {world.logs.map((log, at) => (
+        <tr>
+          <th>log {at + 1}</th>
+          {Array.from({ length: COLUMNS }, (_, column) => {
+            const zxid = shown[column];
+            const state = zxid === undefined ? null : log.stateOf(zxid);
+            if (zxid === undefined || state === null) return <td />;
+            const [epoch, counter] = [epochOf(zxid), counterOf(zxid)];
+            return (
+              <td class={`${state} epoch-${epoch % 2}`} title={`epoch ${epoch}, txn ${counter}: ${MEANINGS[state]}`}>
+                {epoch}.{counter}
+              </td>
+            );
+          })}
+        </tr>
+      ))}
+    </table>
+  );
+}
