@@ -18,7 +18,7 @@ jobs:
         # The oldest supported version, and the LTS lines.
         node: ["20.19", "22", "24", "26"]
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       image: node:${{ matrix.node }}-bookworm
       # Tests kill processes, and something has to reap their orphans.
@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
       - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'

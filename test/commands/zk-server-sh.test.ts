@@ -16,13 +16,15 @@ test("zkCleanup.sh keeps the newest snapshots of a running server, and all of it
   await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=20"] });
   const { dataDir } = ensemble.server(1);
   const snapshots = () => readdirSync(join(dataDir, "version-2")).filter((name) => /^snapshot\.\w+$/.test(name));
-  const cleanUp = (count: string) =>
-    execa(inCheckout("bin/zkCleanup.sh"), ["-n", count], { env: { ZOOCFGDIR: dataDir } });
+  const cleanUp = (count: string, ...directory: string[]) =>
+    execa(inCheckout("bin/zkCleanup.sh"), [...directory, "-n", count], { env: { ZOOCFGDIR: dataDir } });
   await using zk = connect(ensemble.addresses);
   let created = 0;
   while (snapshots().length < 7) await zk.create(`/kept/${created++}`, "", { parents: true });
   await expect(cleanUp("2")).rejects.toMatchObject({ exitCode: 2 });
-  await cleanUp("4");
+  await expect(cleanUp("3", "/elsewhere")).rejects.toThrow("is not the dataDir");
+  await cleanUp("5");
+  await cleanUp("4", dataDir);
   expect(snapshots()).toHaveLength(4);
   await ensemble.killAll();
   ensemble.startAll();

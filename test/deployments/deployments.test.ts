@@ -9,34 +9,37 @@ import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { type Container, Deployment } from "./deployment.ts";
-import { type ContainerSpec, composeFile, statefulSet } from "./descriptions.ts";
-import { buildImages, canRunContainers, type Images, type Target } from "./image.ts";
+import { type Container, Deployment, type Service } from "./deployment.ts";
+import { Engine } from "./engine.ts";
+import { buildImages, canRunContainers, type Target } from "./image.ts";
+import { statefulSet } from "./stateful-set.ts";
 
 const file = (name: string) => inCheckout(`test/deployments/files/${name}`);
+const MOUNTED = `${file("conf")}:/conf:ro`;
 const shell = (container: Container | undefined, ...args: string[]) => container!.exec("zkCli.sh", ...args);
 const anonymously = (container: Container | undefined, ...args: string[]) =>
   container!.exec("zoetrope", "cli", ...args);
 
-/** One container with these variables, and named volumes at these paths. */
-function single(target: Target, env: ContainerSpec["env"], ...volumes: string[]): ContainerSpec {
-  const mounts = volumes.map((at) => ({ at, from: at.replaceAll("/", "-"), isReadOnly: false }));
-  return { ...composeFile(file("official-mounted.yaml"))[0]!, target, env, mounts, probes: [] };
+function single(target: Target, environment: Readonly<Record<string, string>>, ...volumes: string[]): Service {
+  return { image: `zoetrope:${target}`, environment, volumes };
 }
 
 describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout: 180_000 }, () => {
-  let directory: string;
-  let images: Images;
+  let engine: Engine;
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "zoetrope-image-"));
-    images = await buildImages(directory);
+    engine = new Engine(mkdtempSync(join(tmpdir(), "zoetrope-image-")));
+    await buildImages(engine);
+    await engine.start();
   }, 1_200_000);
 
-  afterAll(() => rmSync(directory, { recursive: true, force: true }), 600_000);
+  afterAll(async () => {
+    await engine[Symbol.asyncDispose]();
+    rmSync(engine.directory, { recursive: true, force: true, maxRetries: 5 });
+  }, 600_000);
 
   /** Writes through the first server, replaces all containers, and reads through the last. */
-  async function survives(deployment: Deployment, specs: readonly ContainerSpec[], ...server: string[]) {
+  async function survives(deployment: Deployment, specs: string | readonly Service[], ...server: string[]) {
     await deployment.replace(specs);
     await deployment.ready();
     expect(await shell(deployment.containers[0], ...server, "create", "/kept", "before")).toMatchObject({ ok: true });
@@ -45,30 +48,30 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     await deployment.ready();
     expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain("before");
     const modes = await Promise.all(deployment.containers.map((it) => it.exec("zkServer.sh", "status")));
-    const expected = specs.length === 1 ? ["standalone"] : ["follower", "follower", "leader"];
+    const expected = modes.length === 1 ? ["standalone"] : ["follower", "follower", "leader"];
     expect(modes.map(({ output }) => /Mode: (\w+)/.exec(output)?.[1]).sort()).toEqual(expected);
   }
 
   test.each([
-    ["our manifest", () => statefulSet(inCheckout("deploy/kubernetes.yaml"))],
-    ["a manifest with its own command and volume", () => statefulSet(file("own-command.yaml"))],
-    ["the official image", () => composeFile(file("official.yaml"))],
-    ["the official image with mounted settings", () => composeFile(file("official-mounted.yaml"))],
+    ["our manifest", (at: string) => statefulSet(inCheckout("deploy/kubernetes.yaml"), at)],
+    ["a manifest with its own command and volume", (at: string) => statefulSet(file("own-command.yaml"), at)],
+    ["the official image", () => file("official.yaml")],
+    ["the official image with mounted settings", () => file("official-mounted.yaml")],
   ])("%s keeps its data", async (_, specs) => {
-    await using deployment = new Deployment(images, directory);
-    await survives(deployment, specs());
+    await using deployment = new Deployment(engine);
+    await survives(deployment, specs(deployment.directory));
   });
 
   test("Bitnami's image keeps its data, and keeps out who does not log in", async () => {
-    await using deployment = new Deployment(images, directory);
-    await survives(deployment, composeFile(file("bitnami.yaml")));
+    await using deployment = new Deployment(engine);
+    await survives(deployment, file("bitnami.yaml"));
     const [first] = deployment.containers;
     expect(await anonymously(first, "get", "/kept")).toMatchObject({ ok: false });
     await expect.poll(async () => (await shell(first, "getAcl", "/")).output).toMatch(/'sasl,'kafka.*'sasl,'solr/s);
   });
 
   test("with ALLOW_ANONYMOUS_LOGIN beside ZOO_ENABLE_AUTH, the ACL of the root keeps them out", async () => {
-    await using deployment = new Deployment(images, directory);
+    await using deployment = new Deployment(engine);
     const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann", ZOO_SERVER_PASSWORDS: "secret" };
     await deployment.replace([single("bitnami", { ...logins, ALLOW_ANONYMOUS_LOGIN: "yes" })]);
     await deployment.ready();
@@ -78,16 +81,16 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("Confluent's image keeps its data, its port and its users", async () => {
-    await using deployment = new Deployment(images, directory);
-    await survives(deployment, composeFile(file("confluent.yaml")), "-server", "localhost:32181");
+    await using deployment = new Deployment(engine);
+    await survives(deployment, file("confluent.yaml"), "-server", "localhost:32181");
     const options = "KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/client.conf";
     const script = `grep Client /etc/kafka/secrets/jaas.conf >/tmp/client.conf; ${options} zookeeper-shell localhost:32181 whoami`;
     expect((await deployment.containers[1]!.exec("bash", "-c", script)).output).toContain("sasl: kafka");
   });
 
   test.each(["1001:1001", "0:0"])("Bitnami's chart serves an existing volume as user %s", async (user) => {
-    await using deployment = new Deployment(images, directory);
-    const data = join(deployment.volume("data-zk-0"), "data");
+    await using deployment = new Deployment(engine);
+    const data = join(deployment.directory, "data-zk-0/data");
     {
       await using before = await startEnsemble({ servers: 1, kind: apacheClassPath === null ? "zoetrope" : "apache" });
       const zk = connect(before.addresses);
@@ -96,18 +99,18 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       await before.killAll();
       cpSync(join(before.server(1).dataDir, "version-2"), join(data, "version-2"), { recursive: true });
     }
-    await execa("chown", ["-R", "1001:1001", deployment.volume("data-zk-0")]);
+    await execa("chown", ["-R", "1001:1001", join(deployment.directory, "data-zk-0")]);
     await survives(
       deployment,
-      statefulSet(file("bitnami-chart.yaml")).map((spec) => ({ ...spec, user })),
+      statefulSet(file("bitnami-chart.yaml"), deployment.directory).map((spec) => ({ ...spec, user })),
     );
     expect((await shell(deployment.containers[0], "get", "/old")).output).toContain("from Apache");
     expect(statSync(join(data, "myid")).uid).toBe(1001);
   });
 
   test("Bitnami's chart makes its stores with openssl and keytool, and serves with TLS", async () => {
-    await using deployment = new Deployment(images, directory);
-    const certificates = deployment.volume("-certs");
+    await using deployment = new Deployment(engine);
+    const certificates = join(deployment.directory, "certs");
     mkdirSync(certificates);
     new Authority(certificates, "ca").issue("tls", "/CN=zk", { hosts: "DNS:localhost" });
     await execa("chown", ["-R", "1001", certificates]);
@@ -123,7 +126,10 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       keytool -import -file /certs/ca.pem -keystore /tmp/trust.jks -noprompt
       chmod a+r /tmp/*.jks; exec /entrypoint.sh /run.sh`;
     await deployment.replace([
-      { ...single("bitnami", { ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, "/certs"), entrypoint: ["bash", "-ec", script] },
+      {
+        ...single("bitnami", { ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, `${certificates}:/certs`),
+        entrypoint: ["bash", "-ec", script],
+      },
     ]);
     await deployment.ready();
     const ask = async (options: string) =>
@@ -139,22 +145,17 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   test("Stackable's operator starts the server with its own command", async () => {
-    await using deployment = new Deployment(images, directory);
-    const [mounted] = composeFile(file("official-mounted.yaml"));
-    const mounts = mounted!.mounts.map((mount) => ({ ...mount, group: 1000 }));
+    await using deployment = new Deployment(engine);
     const entrypoint = ["bash", "-c", "exec bin/zkServer.sh start-foreground /conf/zoo.cfg"];
     await deployment.replace([
       {
-        ...mounted!,
-        target: "stackable",
-        user: "1000:1000",
-        mounts,
+        ...single("stackable", { SERVER_JVMFLAGS: "-javaagent:/jmx.jar=9505" }, MOUNTED),
+        tmpfs: "/data:mode=777",
         entrypoint,
-        env: { SERVER_JVMFLAGS: "-javaagent:/jmx.jar=9505" },
       },
     ]);
     await expect.poll(() => shell(deployment.containers[0], "create", "/node")).toMatchObject({ ok: true });
-    expect(deployment.containers[0]!.log).toContain("are for Java, and have no effect: -javaagent:/jmx.jar.");
+    expect(await deployment.containers[0]!.log()).toContain("are for Java, and have no effect: -javaagent:/jmx.jar.");
   });
 
   const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
@@ -162,25 +163,33 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   const cfg = `dataDir=/tmp/data\nclientPort=2181\n${PROTECT}`;
   const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
   const inShell = (script: string) => ({ command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`] });
-  test.each<[string, Partial<ContainerSpec>, Record<string, string>]>([
-    ["Bitnami's zoo.cfg", { target: "bitnami", env: { ALLOW_ANONYMOUS_LOGIN: "yes" } }, { [`${CONF}/zoo.cfg`]: cfg }],
+  test.each<[string, Service, Record<string, string>]>([
+    [
+      "Bitnami's zoo.cfg",
+      { image: "zoetrope:bitnami", environment: { ALLOW_ANONYMOUS_LOGIN: "yes" } },
+      { [`${CONF}/zoo.cfg`]: cfg },
+    ],
     [
       "a zoo.cfg that --config names",
       { command: ["bin/zkServer.sh", "--config", "/zk", "start-foreground"] },
       { "/zk/zoo.cfg": cfg },
     ],
-    ["JAVA_TOOL_OPTIONS", { env: { JAVA_TOOL_OPTIONS: `-Dzookeeper.${PROTECT}` } }, {}],
-    ["KAFKA_JMX_OPTS", { target: "confluent", env: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } }, {}],
+    ["JAVA_TOOL_OPTIONS", { environment: { JAVA_TOOL_OPTIONS: `-Dzookeeper.${PROTECT}` } }, {}],
+    [
+      "KAFKA_JMX_OPTS",
+      { image: "zoetrope:confluent", environment: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } },
+      {},
+    ],
     [
       "ZOO_ENABLE_AUTH beside a java.env",
-      { target: "bitnami", env: { ...logins, ZOO_SERVER_PASSWORDS: "a" } },
+      { image: "zoetrope:bitnami", environment: { ...logins, ZOO_SERVER_PASSWORDS: "a" } },
       { [`${CONF}/java.env`]: "JVMFLAGS=; SERVER_JVMFLAGS=" },
     ],
     [
       "a line added after configure",
       {
-        target: "confluent",
-        env: confluent,
+        image: "zoetrope:confluent",
+        environment: confluent,
         ...inShell(`./configure; echo ${PROTECT} >>/etc/kafka/zookeeper.properties; exec ./launch`),
       },
       {},
@@ -188,20 +197,20 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     [
       "a line added to the template",
       {
-        target: "confluent",
-        env: confluent,
+        image: "zoetrope:confluent",
+        environment: confluent,
         ...inShell(`echo ${PROTECT} >>zookeeper.properties.template; exec ./run`),
       },
       {},
     ],
   ])("%s keeps clients out, also at the second start", async (_, more, files) => {
-    await using deployment = new Deployment(images, directory);
-    const mounts = Object.entries(files).map(([at, text]) => {
-      writeFileSync(deployment.volume("file"), text);
-      return { at, from: deployment.volume("file"), isReadOnly: true };
+    await using deployment = new Deployment(engine);
+    const volumes = Object.entries(files).map(([at, text]) => {
+      writeFileSync(join(deployment.directory, "file"), text);
+      return `${deployment.directory}/file:${at}:ro`;
     });
     for (const _ of [1, 2]) {
-      await deployment.replace([{ ...single("official", {}), ...more, mounts }]);
+      await deployment.replace([{ ...single("official", {}), ...more, volumes }]);
       const [container] = deployment.containers;
       await expect
         .poll(async () => (await container!.exec("sh", "-c", "echo srvr | nc localhost 2181")).output)
@@ -211,11 +220,11 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   const three = "a:2888:3888,b:2888:3888,c:2888:3888";
-  test.each<[string, ContainerSpec]>([
+  test.each<[string, Service]>([
     ["ZOO_SERVER_PASSWORDS_FILE /missing", single("bitnami", { ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
     ["does not know these: ZOOKEEPER_SERVERS", single("official", { ZOOKEEPER_SERVERS: three })],
     ["must have a password for each", single("bitnami", logins)],
-    ["ALLOW_ANONYMOUS_LOGIN=yes to let", single("bitnami", {}, "/bitnami")],
+    ["ALLOW_ANONYMOUS_LOGIN=yes to let", single("bitnami", {}, "data:/bitnami")],
     ["expected yes or no", single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],
     [
       "does not know these: ZOO_MY_ID",
@@ -232,22 +241,32 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     ],
     [
       "does not do what ZOO_SERVERS asks",
-      { ...composeFile(file("official-mounted.yaml"))[0]!, env: { ZOO_SERVERS: "server.1=a:2:3 server.2=b:2:3" } },
+      single("official", { ZOO_SERVERS: "server.1=a:2:3 server.2=b:2:3" }, MOUNTED),
+    ],
+    [
+      "zookeeper.properties is read-only",
+      single("confluent", confluent, `${file("conf/zoo.cfg")}:/etc/kafka/zookeeper.properties:ro`),
     ],
   ])("the start stops with: %s", async (sentence, spec) => {
-    await using deployment = new Deployment(images, directory);
+    await using deployment = new Deployment(engine);
     await deployment.replace([spec]);
     const [container] = deployment.containers;
-    await expect.poll(() => container!.log).toContain(sentence);
-    expect(await container!.ended).toBe(1);
+    await expect.poll(() => container!.log()).toContain(sentence);
+    expect(await container!.exitCode()).toBe(1);
+  });
+
+  test("a server warns of a volume that only another image would use", async () => {
+    await using deployment = new Deployment(engine);
+    await deployment.replace([single("official", {}, "data:/bitnami")]);
+    await expect.poll(() => deployment.containers[0]!.log()).toContain("outside the volume at /bitnami");
   });
 
   test("a server does not start empty beside the data of another image", async () => {
-    await using deployment = new Deployment(images, directory);
-    await deployment.replace([single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes" }, "/bitnami")]);
+    await using deployment = new Deployment(engine);
+    await deployment.replace([single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes" }, "data:/bitnami")]);
     await deployment.ready();
-    await deployment.replace([single("official", {}, "/bitnami")]);
-    await expect.poll(() => deployment.containers[0]!.log).toContain("There is data in /bitnami/zookeeper/data");
+    await deployment.replace([single("official", {}, "data:/bitnami")]);
+    await expect.poll(() => deployment.containers[0]!.log()).toContain("There is data in /bitnami/zookeeper/data");
   });
 });
 

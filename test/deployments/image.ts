@@ -1,4 +1,5 @@
 /** Builds deploy/Containerfile from the packed package with buildah, without a daemon and without the network. */
+
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -6,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { execa, execaSync } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import type { Engine } from "./engine.ts";
 
 /** What the base image has, and what the Containerfile would add to it. */
 const PROGRAMS =
@@ -14,72 +16,46 @@ const PROGRAMS =
 
 const works = (command: string, ...args: string[]) => !execaSync(command, args, { reject: false }).failed;
 export const canRunContainers =
-  works("sh", "-c", ["buildah", "ip", ...PROGRAMS].map((name) => `command -v ${name}`).join(" && ")) &&
-  works("unshare", "--mount", "--net", "true");
-
-export interface Image {
-  readonly root: string;
-  readonly Env: readonly string[];
-  readonly Entrypoint: readonly string[];
-  readonly Cmd: readonly string[];
-  readonly User?: string;
-  readonly WorkingDir: string;
-  readonly Volumes: Readonly<Record<string, unknown>>;
-}
+  works(
+    "sh",
+    "-c",
+    ["buildah", "podman", "crun", "docker-compose", "iptables", "ip", ...PROGRAMS]
+      .map((name) => `command -v ${name}`)
+      .join(" && "),
+  ) && works("unshare", "--mount", "--net", "true");
 
 const TARGETS = ["official", "bitnami", "confluent", "stackable"] as const;
 export type Target = (typeof TARGETS)[number];
-export type Images = Readonly<Record<Target, Image>>;
 
-/** All files of the build, and of the image, are below `directory`. */
-export async function buildImages(directory: string): Promise<Images> {
-  const storage = [
-    "--root",
-    join(directory, "storage"),
-    "--runroot",
-    join(directory, "run"),
-    "--storage-driver",
-    "vfs",
-  ];
-  const buildah = async (...args: string[]) => (await execa("buildah", [...storage, ...args])).stdout;
+/** Gives the engine `zoetrope:TARGET`, and `zoetrope` for the default target. */
+export async function buildImages({ directory, env }: Engine): Promise<void> {
+  const build = (...args: string[]) =>
+    execa("unshare", ["--mount", "buildah", "build", "--isolation=chroot", "--pull-never", ...args], {
+      env,
+      cwd: directory,
+    });
   await using registry = await serveDependencies();
-  const base = await buildah("from", "scratch");
-  await layOutBase(await buildah("mount", base));
-  const path = "PATH=/usr/local/bin:/usr/sbin:/usr/bin";
-  await buildah(
-    "config",
-    "--env",
-    path,
-    "--env",
-    "npm_config_prefix=/usr/local",
-    "--env",
-    `npm_config_registry=${registry.url}`,
-    base,
+  await layOutBase(join(directory, "base/root"));
+  writeFileSync(
+    join(directory, "base/Containerfile"),
+    `FROM scratch\nCOPY root /\nENV PATH=/usr/local/bin:/usr/sbin:/usr/bin npm_config_prefix=/usr/local npm_config_registry=${registry.url}`,
   );
-  await buildah("commit", "--quiet", "--rm", base, "base");
+  await build("--tag=base", "base");
 
   const context = join(directory, "context");
   cpSync(inCheckout("deploy"), join(context, "deploy"), { recursive: true });
   await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", context], { cwd: inCheckout(".") });
-  const options = ["--isolation", "chroot", "--pull-never", "--build-arg", "BASE=localhost/base"];
-  const images = {} as Record<Target, Image>;
-  for (const target of TARGETS) {
-    await buildah(
-      "build",
+  for (const options of [
+    ["--tag=zoetrope"],
+    ...TARGETS.map((target) => [`--target=${target}`, `--tag=zoetrope:${target}`]),
+  ])
+    await build(
       ...options,
-      "--target",
-      target,
-      "--tag",
-      target,
-      "--file",
-      join(context, "deploy", "Containerfile"),
+      "--layers",
+      "--build-arg=BASE=localhost/base",
+      "--file=context/deploy/Containerfile",
       context,
     );
-    const root = await buildah("mount", await buildah("from", "--pull-never", target));
-    const { config } = JSON.parse(await buildah("inspect", "--type", "image", target)).OCIv1;
-    images[target] = { root, Entrypoint: [], Volumes: {}, WorkingDir: "/", ...config };
-  }
-  return images;
 }
 
 /** This machine's programs with their libraries. */

@@ -37,12 +37,14 @@ export function prepare(image: Image, others: readonly Image[], variables: Varia
   const directories = [dataDir, setting("dataLogDir") ?? dataDir];
   checkPlaces(dataDir, image, others);
   const myid = (image.overwrites ? setup.myid : undefined) ?? readIfThere(join(dataDir, "myid"))?.trim() ?? setup.myid;
-  const warnings = checkUnused(image, variables, { myid, directories });
+  const warnings = [...checkUnused(image, variables, { myid, directories }), ...unusedVolumes(dataDir, others)];
   // A later server may join an ensemble whose tree is open on purpose.
   const isFirst = parseProperties(text).every(({ key }) => !(Number(/^server\.(\d+)$/.exec(key)?.[1]) < Number(myid)));
   const user = process.getuid?.() === 0 ? leaveRoot(image, variables, directories) : null;
 
   const configFile = isMounted ? image.configFile : writeSomewhere(image.configFile, text);
+  if (configFile !== image.configFile && existsSync(image.configFile))
+    throw refusal(`${image.configFile} is read-only, but this image writes it from the variables. Use those instead.`);
   const jaasFile = setup.jaas && provideJaas(join(dirname(image.configFile), "zoo_jaas.conf"), setup.jaas);
   try {
     makeDirectory(dataDir);
@@ -85,6 +87,19 @@ function checkPlaces(dataDir: string, image: Image, others: readonly Image[]): v
     throw refusal(
       `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. Use the ${elsewhere.name} image with that directory, or move the data.`,
     );
+}
+
+/** The original would start too, so these are only warnings. */
+function unusedVolumes(dataDir: string, others: readonly Image[]): string[] {
+  const mounts = (readIfThere("/proc/self/mounts") ?? "").split("\n").map((line) => `${line.split(" ")[1]}/`);
+  return others.flatMap((other) =>
+    mounts
+      .filter((mount) => `${other.dataDir}/`.startsWith(mount) && !`${dataDir}/`.startsWith(mount))
+      .map(
+        (mount) =>
+          `The data is in ${dataDir}, outside the volume at ${mount}, which the ${other.name} image would use.`,
+      ),
+  );
 }
 
 function hasData(dataDir: string): boolean {

@@ -1,5 +1,7 @@
 /** `zoetrope purge`, which zkCleanup.sh runs (PurgeTxnLog). */
+
 import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { readText } from "../../../host/config/load-config.ts";
 import { diskDirs } from "../../../host/disk/disk.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
@@ -14,14 +16,21 @@ export const purgeCommandLine = commandLine(
   "Removes old snapshots, and the logs that only they need, as autopurge does. The server may be running.",
 )
   .argument("<config>", "the server's zoo.cfg")
+  .argument("[snapshots]", "its dataDir, which some callers of zkCleanup.sh repeat")
   .requiredOption("-n, --count <n>", "number of snapshots to keep, at least 3", integer(3));
 
-export async function purge(config: string, { count }: OptionsOf<typeof purgeCommandLine>): Promise<number> {
+export async function purge(
+  config: string,
+  snapshots: string | undefined,
+  { count }: OptionsOf<typeof purgeCommandLine>,
+): Promise<number> {
   // The other settings may need flags and secrets that only the server has.
   const settings = parseProperties(readText(config, "configuration"));
   const setting = (name: string) => settings.findLast(({ key }) => key === name)?.value.trim();
   const dataDir = setting("dataDir");
   if (!dataDir) throw new Refusal(`${config} has no dataDir.`);
+  if (snapshots !== undefined && resolve(snapshots) !== resolve(dataDir))
+    throw new Refusal(`${snapshots} is not the dataDir of ${config}, which is ${dataDir}.`);
   const dirs = diskDirs(dataDir, setting("dataLogDir") || dataDir);
   for (const path of [dirs.snap, dirs.log]) if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
   await using open = openDirectory(dirs);

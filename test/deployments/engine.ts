@@ -1,0 +1,58 @@
+/** Podman with Docker's API. It has its own network, mounts and processes, which all end with it. */
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { until } from "../../linearizability/cluster/until.ts";
+
+export class Engine implements AsyncDisposable {
+  readonly directory: string;
+  /** For buildah, podman and docker-compose. */
+  readonly env: Readonly<Record<string, string>>;
+  #stop = async (): Promise<unknown> => undefined;
+
+  constructor(directory: string) {
+    this.directory = directory;
+    const write = (name: string, text: string): string => {
+      writeFileSync(join(directory, name), text);
+      return join(directory, name);
+    };
+    this.env = {
+      DOCKER_HOST: `unix://${directory}/socket`,
+      CONTAINERS_STORAGE_CONF: write(
+        "storage.conf",
+        `[storage]\ndriver="overlay"\ngraphroot="${directory}/storage"\nrunroot="${directory}/run"`,
+      ),
+      CONTAINERS_CONF: write(
+        "containers.conf",
+        `containers = { cgroups = "disabled", default_ulimits = [], log_driver = "k8s-file", http_proxy = false }
+        network = { network_backend = "netavark", network_config_dir = "${directory}/networks" }
+        engine = { runtime = "crun", cgroup_manager = "cgroupfs", events_logger = "file", lock_type = "file" }`,
+      ),
+    };
+  }
+
+  async start(): Promise<void> {
+    // crun refuses a machine that has both versions of cgroups.
+    const script = `ip link set lo up; mount -t tmpfs run /run; umount -q /sys/fs/cgroup/unified
+      podman system service --time 0 "$DOCKER_HOST" & wait`;
+    const namespaces = ["--mount-proc", "--net", "--pid", "--kill-child"];
+    const service = execa("unshare", [...namespaces, "bash", "-c", script], {
+      env: this.env,
+      killSignal: "SIGKILL",
+      reject: false,
+    });
+    this.#stop = async () => service.kill() && (await service);
+    await until("podman's socket", () => service.exitCode !== null || existsSync(join(this.directory, "socket")));
+    if (service.exitCode !== null) throw new Error(`Podman has ended: ${(await service).stderr}`);
+  }
+
+  async podman(...args: readonly string[]): Promise<{ readonly ok: boolean; readonly output: string }> {
+    const options = { env: this.env, all: true, reject: false, stdin: "ignore", timeout: 60_000 } as const;
+    const { failed, all } = await execa("podman", ["--url", this.env["DOCKER_HOST"]!, ...args], options);
+    return { ok: !failed, output: all };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#stop();
+  }
+}

@@ -1,0 +1,50 @@
+/** Does a kubelet's work, because one needs cgroups: turns the pods of a StatefulSet into services of compose. */
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import type { Service } from "./deployment.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: YAML
+type Yaml = any;
+
+const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
+
+/** Creates the missing volumes in `directory`. They belong to root and the pod's fsGroup. */
+export function statefulSet(file: string, directory: string): Service[] {
+  const documents: Yaml[] = parseAllDocuments(readFileSync(file, "utf8")).map((document) => document.toJS());
+  const { metadata, spec } = documents.find(({ kind }) => kind === "StatefulSet");
+  const {
+    containers: [container],
+    securityContext,
+    volumes = [],
+  } = spec.template.spec;
+  const security = { ...securityContext, ...container.securityContext };
+  const probes = [container.readinessProbe, container.livenessProbe].filter(Boolean).map(({ exec, httpGet }) => {
+    const port = container.ports?.find(({ name }: Yaml) => name === httpGet?.port)?.containerPort;
+    return exec?.command.map(quoted).join(" ") ?? `curl --fail http://localhost:${port}${httpGet.path}`;
+  });
+  const sourceOf = (name: string, pod: string): string => {
+    if (volumes.some((it: Yaml) => it.name === name && it.secret)) return inCheckout("test/deployments/files/secret");
+    const source = join(directory, `${name}-${pod}`);
+    if (existsSync(source)) return source;
+    mkdirSync(source);
+    chownSync(source, 0, security.fsGroup);
+    chmodSync(source, 0o2775);
+    return source;
+  };
+  return Array.from({ length: spec.replicas }, (_, at) => `${metadata.name}-${at}`).map((pod) => ({
+    image: container.image,
+    hostname: pod,
+    networks: { default: { aliases: [`${pod}.${spec.serviceName}`] } },
+    environment: Object.fromEntries(container.env.map(({ name, value }: Yaml) => [name, value])),
+    user: `${security.runAsUser}:${security.runAsGroup ?? 0}`,
+    group_add: [String(security.fsGroup)],
+    read_only: security.readOnlyRootFilesystem,
+    cap_drop: security.capabilities?.drop,
+    entrypoint: container.command,
+    command: container.args,
+    volumes: container.volumeMounts.map(({ name, mountPath }: Yaml) => `${sourceOf(name, pod)}:${mountPath}`),
+    healthcheck: probes.length === 0 ? undefined : { test: probes.join(" && ") },
+  }));
+}
