@@ -27,3 +27,27 @@ test("a replica that has diverged counts digest mismatches", async () => {
   );
   expect(counts).toMatchObject([{ value: 2 }, { value: 0 }, { value: 0 }]);
 });
+
+test("the metrics of synchronization, log and start count what each server has done", async () => {
+  const world = await started();
+  const metric = (id: number, wanted: string) =>
+    metricsOf(world.server(id).server!.view).find(({ name }) => name === wanted);
+  const leader = world.leader()!.id;
+  const follower = (leader % 3) + 1;
+  await world.get(world.client().create("/a"));
+  await world.run(100);
+  for (const [id, follows] of [
+    [leader, 0],
+    [follower, 1],
+  ] as const) {
+    expect(metric(id, "learner_commit_received_count")).toMatchObject({ value: 2 * follows });
+    expect(metric(id, "follower_sync_time")).toMatchObject({ series: { count: follows } });
+    expect(metric(id, "observer_sync_time")).toMatchObject({ series: { count: 0 } });
+    expect(metric(id, "sync_processor_batch_size")).toMatchObject({ series: { sum: 2 } });
+    expect(metric(id, "revalidate_count")).toMatchObject({ value: 0 });
+  }
+  world.server(follower).crash(false);
+  world.server(follower).start();
+  await world.run(1000);
+  expect(metric(follower, "startup_txns_loaded")).toMatchObject({ series: { sum: 2 } });
+});

@@ -72,6 +72,7 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
     error: null,
   });
   const metrics = await (await get("/metrics")).text();
+  expect(metrics).toMatch(/^jvm_memory_pool_bytes_used\{pool="old_space",\} [1-9].*^jvm_gc_collection_seconds_sum/ms);
   expect(metrics).toMatch(/^znode_count 6\.0$/m);
   expect(metrics).toMatch(/^zoetrope_request_seconds_count\{operation="create\w*",\} 1\.0$/m);
 

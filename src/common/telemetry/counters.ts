@@ -44,12 +44,19 @@ export class ServerCounters {
   sessionsCreated = 0;
   sessionsExpired = 0;
   sessionsRevalidated = 0;
+  /** The same on the leader, for the sessions that its learners ask about. */
+  revalidationsAsked = 0;
+  /** Clients that have named the ensemble which they expect, rightly or wrongly. */
+  ensembleAuthPassed = 0;
+  ensembleAuthFailed = 0;
   reads = 0;
   writes = 0;
   /** Size in bytes of path and data of each node that was written. */
   readonly writeSizes = new NamespaceSizes();
   /** Transactions applied to the tree. */
   txnsApplied = 0;
+  /** Those of them that came from a leader. */
+  commitsReceived = 0;
   proposals = 0;
   commits = 0;
   /** Time from a leader's proposal to its commit in ms. */
@@ -66,11 +73,17 @@ export class ServerCounters {
   /** Log writes that took longer than fsync.warningthresholdms. */
   slowFsyncs = 0;
   readonly fsyncMs = new Distribution();
+  /** Number of txns in each write of the log. */
+  readonly groupTxns = new Distribution();
   snapshots = 0;
   snapshotsFailed = 0;
   readonly snapshotMs = new Distribution();
   /** Time in ms to recover snapshot and log. */
   readonly recoveryMs = new Distribution();
+  readonly recoveredTxns = new Distribution();
+  /** Time in ms from the first attempt to reach a leader until this server serves. */
+  readonly followerSyncMs = new Distribution();
+  readonly observerSyncMs = new Distribution();
   readonly electionMs = new Distribution();
   elections = 0;
   /** How often the leader was suspected, a role was ended for that, and heartbeats decided an election (decision 13). */

@@ -1,8 +1,9 @@
 /** `/metrics` for Prometheus, compatible with Apache's PrometheusMetricsProvider. */
 
 import { readdirSync } from "node:fs";
-import { monitorEventLoopDelay, performance } from "node:perf_hooks";
-import { getHeapStatistics } from "node:v8";
+import { monitorEventLoopDelay, PerformanceObserver, performance } from "node:perf_hooks";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { MinMaxSum } from "../../common/telemetry/series.ts";
 import { exposition } from "../../server/admin/exposition.ts";
 import { exportedMetrics, gauge, type Metric } from "../../server/admin/metrics.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
@@ -32,7 +33,7 @@ export function metricsRoutes({ view }: OperatedServer, withProcess: boolean): H
 }
 
 // Memory, CPU and event loop metrics of this process. The names are those used by existing dashboards: the Java
-// client's `process_*` and `jvm_memory_bytes_*` (for V8's heap), and the usual `nodejs_*`.
+// client's `process_*` and `jvm_*` (for V8), and the usual `nodejs_*`.
 
 /** Interval of the timer whose delay is measured, in ms. A shorter one would wake an idle server more often than its beats. */
 const RESOLUTION_MS = 100;
@@ -42,6 +43,10 @@ const NANOS = 1e9;
 function processMetrics(): () => Metric[] {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
+  const collections = Object.assign(new MinMaxSum(), { quantile: () => Number.NaN });
+  new PerformanceObserver((list) => {
+    for (const { duration } of list.getEntries()) collections.add(duration / 1000);
+  }).observe({ type: "gc" });
   let lastUtilization = performance.eventLoopUtilization();
   const startedAtSeconds = performance.timeOrigin / 1000;
   return () => {
@@ -53,10 +58,15 @@ function processMetrics(): () => Metric[] {
       gauge("jvm_memory_bytes_used", heapUsed, { area: "heap" }),
       gauge("jvm_memory_bytes_used", external, { area: "nonheap" }),
       gauge("jvm_memory_bytes_max", getHeapStatistics().heap_size_limit, { area: "heap" }),
+      ...getHeapSpaceStatistics().map((it) =>
+        gauge("jvm_memory_pool_bytes_used", it.space_used_size, { pool: it.space_name }),
+      ),
+      { type: "summary", name: "jvm_gc_collection_seconds", labels: { gc: "V8" }, series: collections, quantiles: [] },
+      gauge("jvm_threads_current", countIn("/proc/self/task")),
       { type: "counter", name: "process_cpu_seconds_total", value: (user + system) / 1e6 },
       gauge("process_resident_memory_bytes", rss),
       gauge("process_start_time_seconds", startedAtSeconds),
-      gauge("process_open_fds", openFiles()),
+      gauge("process_open_fds", countIn("/proc/self/fd")),
       gauge("nodejs_eventloop_lag_p50_seconds", late(delay.percentile(50))),
       gauge("nodejs_eventloop_lag_p99_seconds", late(delay.percentile(99))),
       gauge("nodejs_eventloop_lag_max_seconds", late(delay.max)),
@@ -69,9 +79,9 @@ function processMetrics(): () => Metric[] {
 }
 
 /** -1 if the platform does not provide it. */
-function openFiles(): number {
+function countIn(directory: string): number {
   try {
-    return readdirSync("/proc/self/fd").length;
+    return readdirSync(directory).length;
   } catch {
     return -1;
   }

@@ -137,6 +137,8 @@ export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
 export type StorageCounters = Pick<
   ServerCounters,
   | "fsyncMs"
+  | "groupTxns"
+  | "recoveredTxns"
   | "slowFsyncs"
   | "snapshotMs"
   | "snapshotsFailed"

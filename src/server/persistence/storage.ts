@@ -499,6 +499,7 @@ export class Storage {
       settle: () => this.#settle(),
       recovered: ({ lastZxid, currentEpoch, acceptedEpoch, damage }, note, commits) => {
         counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+        counters?.recoveredTxns.add(txns);
         if (setsAside && counters !== undefined) counters.repairs++;
         // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
         this.#log.start(lastZxid, txns, bytes);

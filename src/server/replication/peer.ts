@@ -202,6 +202,9 @@ export class Peer {
       case "history.log":
         return learnerOf(roles).logHistory();
       case "learner.open":
+        world.counters[this.chart.matches("observing") ? "observerSyncMs" : "followerSyncMs"].add(
+          Math.round(world.nowMs() - this.#leaderSoughtMs),
+        );
         this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
         membership.established(effect.epoch);
         world.identity?.told(learnerOf(roles).connection.identity);

@@ -143,6 +143,7 @@ export class Replica implements RoleState {
     this.#decoded[zxid & (DECODED_TXNS.value - 1)] = null;
     const txn = decoded?.entry === entry ? decoded.txn : decodeTxn(entry);
     assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
+    this.#counters.commitsReceived++;
     this.deliverTxn(txn, entry);
   }
 

@@ -268,6 +268,7 @@ export class LogWriter {
     }
     const { environment, earliestMs, config, report, counters } = this.#options;
     if (counters !== null) counters.fsyncMs.add(Math.floor(environment.monotonicMs() - since));
+    counters?.groupTxns.add(group.txns);
     // The disk is not to blame for an answer that had to wait because this server was busy.
     const tookMs = Math.round(earliestMs() - since);
     if (tookMs > config.fsyncWarningThresholdMs) {

@@ -275,6 +275,7 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
     const { zxid } = packet;
+    if (zxid !== SESSION_CHECK && sessionId !== RENEWAL) this.world.counters.revalidationsAsked++;
     const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
     if (zxid === SESSION_CHECK) primary.checkSession({ sessionId, timeoutMs }, answer);
     else if (sessionId === RENEWAL && timeoutMs === ANY_ORDER)

@@ -64,8 +64,10 @@ export class Logins {
   /** Handles opcode 100. */
   #auth(connection: ClientConnection, xid: number, reader: JuteReader): void {
     const { scheme, auth } = AuthPacket.read(reader);
-    const { authentication, maxIdentities } = this.#options;
+    const { authentication, maxIdentities, counters } = this.#options;
     const ids = authentication.prove(scheme, auth ?? NOTHING, connection.remote);
+    if (scheme === "ensemble" && ids !== null)
+      counters[ids === "elsewhere" ? "ensembleAuthFailed" : "ensembleAuthPassed"]++;
     if (ids === "elsewhere")
       return this.#options.connections.drop(
         connection,
