@@ -176,6 +176,8 @@ export class Sockets {
   close(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+    // TLS holds the output back until it has checked the other side, and `end` would send it.
+    if (socket.writableCorked > 0) return this.destroy(id);
     socket.end();
     // Further data from the other side is ignored, but must be read; otherwise its FIN would not be noticed.
     socket.resume();
