@@ -77,7 +77,7 @@ const EVERYDAY: readonly string[] = ["3-at1000-r90", "1-50x1-r0", "1-50x50-r0", 
 function setsOf(name: string, standard: boolean): SetName[] {
   const sets: SetName[] = ["wide"];
   if (standard || STANDARD.includes(name)) sets.push("standard");
-  if (GOALS.includes(name) || name === "3-open-r90") sets.push("goals");
+  if (GOALS.includes(name) || EVERYDAY.includes(name) || name === "3-open-r90") sets.push("goals");
   if (LARGE.includes(name)) sets.push("large");
   if (EVERYDAY.includes(name)) sets.push("everyday");
   if (/^3-(60x50|at\d+)-r/.test(name)) sets.push("read-heavy");
@@ -205,7 +205,7 @@ export const SCENARIOS: readonly Scenario[] = [
   open(1, 90),
   open(3, 90),
   ...OFFERED_RATES.map((rate) => offered(3, rate)),
-  event("idle-servers", 3, 55, "3 idle servers", ["everyday"]),
+  event("idle-servers", 3, 55, "3 idle servers", ["everyday", "goals"]),
   event("bare-socket", 1, 6, "A bare socket loop in Node: what reads cost the platform", ["standard", "goals"]),
   event("start", 1, 8, "Start of an empty server", ["standard", "goals"]),
   event("storm", 1, 8, "5,000 clients connect", ["standard"]),

@@ -11,6 +11,8 @@ import { eventsOf, figureOf, inUnit, loadsOf, ratiosOf } from "./table.ts";
 interface Measured {
   readonly value: number;
   readonly text: string;
+  /** The two figures of a ratio to the other system. */
+  readonly sides?: readonly string[];
 }
 
 type Ask = (all: readonly Measurement[], ours: string, theirs: string) => Measured | null;
@@ -33,14 +35,18 @@ function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
     if (ratios.length === 0) return null;
     const middle = median(ratios);
     const spread = `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`;
-    return { value: middle, text: `${middle.toFixed(2)} × (${spread})` };
+    const side = (system: string) =>
+      inUnit(median(loadsOf(all, scenario, system).map(value)), value === perSecond ? "/s" : "µs");
+    return { value: middle, text: `${middle.toFixed(2)} × (${spread})`, sides: [side(ours), side(theirs)] };
   };
 }
 
 function figureRatio(scenario: string, figure: string): Ask {
   return (all, ours, theirs) => {
     const measured = eventsOf(all, scenario);
-    return figures(figureOf(measured, ours, figure), figureOf(measured, theirs, figure));
+    const [own, other] = [figureOf(measured, ours, figure), figureOf(measured, theirs, figure)];
+    const both = figures(own, other);
+    return both && { ...both, sides: [own!, other!].map(({ value, unit }) => inUnit(value, unit)) };
   };
 }
 
@@ -84,7 +90,6 @@ const GOALS: readonly Goal[] = [
   atLeast("reads, pipelined, 1 server", 8, ratio("1-50x50-r100", perSecond)),
   atLeast("reads, pipelined, 3 servers", 8, ratio("3-60x50-r100", perSecond)),
   atLeast("90 % reads, pipelined, 3 servers", 6, ratio("3-60x50-r90", perSecond)),
-  atLeast("writes, pipelined, 3 servers", 3, ratio("3-60x50-r0", perSecond)),
   atMost(
     "reads, 50 sessions, one at a time each: CPU per operation",
     0.7,
@@ -163,15 +168,15 @@ const LARGE_GOALS: readonly Goal[] = [
 ];
 
 const EVERYDAY_GOALS: readonly Goal[] = [
-  atMost("3 idle servers: CPU", 2, figureRatio("idle-servers", "CPU per second")),
+  atMost("3 idle servers: CPU per second", 2, figureRatio("idle-servers", "CPU per second")),
   atMost(
     "100 writes and 900 reads a second: CPU per request",
     0.5,
     ratio("3-at1000-r90", (m) => m.cpuMicrosPerOperation),
   ),
-  atLeast("writes, 1 server, 50 × 1", 1.5, ratio("1-50x1-r0", perSecond)),
-  atLeast("writes, 1 server, 50 × 50", 2, ratio("1-50x50-r0", perSecond)),
-  atLeast("writes, 3 servers, 60 × 50", 4, ratio("3-60x50-r0", perSecond)),
+  atLeast("writes, 50 sessions, one at a time each, 1 server", 1.5, ratio("1-50x1-r0", perSecond)),
+  atLeast("writes, pipelined, 1 server", 2, ratio("1-50x50-r0", perSecond)),
+  atLeast("writes, pipelined, 3 servers", 4, ratio("3-60x50-r0", perSecond)),
   atLeast("connect, create an ephemeral, close", 2.5, ratio("3-churn", perSecond)),
 ];
 
@@ -180,19 +185,36 @@ const TLS_GOALS: readonly Goal[] = [
   atLeast("reads over TLS, pipelined, 1 server", 5, ratio("1-50x50-r100", perSecond)),
 ];
 
-const GOAL_SETS = { usual: GOALS, tls: TLS_GOALS, large: LARGE_GOALS, everyday: EVERYDAY_GOALS };
+const GOAL_SETS = {
+  usual: [...GOALS, ...EVERYDAY_GOALS],
+  tls: TLS_GOALS,
+  large: LARGE_GOALS,
+  everyday: EVERYDAY_GOALS,
+};
+
+export interface JudgedGoal extends GoalResult {
+  /** Of a comparison with the other system. `lead` is above 1 if ours is better. */
+  readonly compared?: { readonly sides: readonly string[]; readonly lead: number };
+}
 
 export function goalsOf(
   all: readonly Measurement[],
   ours: string,
   theirs: string,
   set: keyof typeof GOAL_SETS = "usual",
-): GoalResult[] {
+): JudgedGoal[] {
   return GOAL_SETS[set].map(({ what, goal, least, most, ask }) => {
     const measured = ask(all, ours, theirs);
     if (measured === null) return { what, goal, measured: "not measured", met: null };
     const met = (least === undefined || measured.value >= least) && (most === undefined || measured.value <= most);
-    return { what, goal, measured: measured.text, met };
+    const { value, text, sides } = measured;
+    return {
+      what,
+      goal,
+      measured: text,
+      met,
+      ...(sides && { compared: { sides, lead: least === undefined ? 1 / value : value } }),
+    };
   });
 }
 

@@ -4,6 +4,7 @@ import { chosen, SCENARIOS } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
 import { page } from "./page.tsx";
+import { publishedTables } from "./published.ts";
 import { table } from "./table.ts";
 
 const scenarios = chosen("standard", []);
@@ -94,4 +95,16 @@ test("scenario names are unique, and a full name selects only that scenario", ()
   expect(new Set(names).size).toBe(names.length);
   expect(chosen("standard", ["1-50x1-r100"]).map(({ name }) => name)).toEqual(["1-50x1-r100"]);
   expect(chosen("standard", ["open"]).map(({ name }) => name)).toEqual(["1-open-r90", "3-open-r90"]);
+});
+
+test("the README gets the weakest rows, and only from a complete run", () => {
+  const run = { date: "2026-01-02T03:04", machine: { cpu: "a", cores: 2, kernel: "6", node: "v20" }, systems: [] };
+  const slow = [loadMeasurement("3-at1000-r90", "zoetrope", 4), loadMeasurement("3-at1000-r90", "zookeeper", 1)];
+  const goals = goalsOf([...measurements, ...slow], "zoetrope", "zookeeper");
+  expect(() => publishedTables(run, goals)).toThrow("has not measured");
+  const tables = publishedTables(
+    run,
+    goals.filter(({ met }) => met !== null),
+  );
+  expect(tables["README.md"]).toMatch(/2026-01-02.*9\.0 × better.*900 reads a second[^\n]*4\.0 × worse/s);
 });

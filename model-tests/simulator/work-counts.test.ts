@@ -2,6 +2,7 @@
  * Counts the work of each server for what most ensembles do. Network and disks have fixed delays, so the counts are exact,
  * and one more packet or disk operation changes the table. `vitest -u` writes it anew.
  */
+
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
@@ -12,6 +13,7 @@ import { AutoAdvancingClock } from "../../src/testing/host/auto-advancing-clock.
 import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 
 const DEFAULTS = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=500\npreAllocSize=1024";
 const COLUMNS = [
@@ -27,16 +29,6 @@ type Counts = Record<(typeof COLUMNS)[number], number>;
 const SERVER_NAMES = ["follower 1", "follower 2", "leader"];
 
 const nothing = () => Object.fromEntries(COLUMNS.map((column) => [column, 0])) as Counts;
-
-function markdown(rows: readonly (readonly string[])[]): string {
-  const widths = rows[0]!.map((_, at) => Math.max(...rows.map((cells) => cells[at]!.length)));
-  const ruled = rows.toSpliced(
-    1,
-    0,
-    widths.map((width) => "-".repeat(width)),
-  );
-  return ruled.map((cells) => `| ${cells.map((cell, at) => cell.padEnd(widths[at]!)).join(" | ")} |\n`).join("");
-}
 
 function add(counts: Counts, input: Input, effects: readonly Effect[]): void {
   if (input.type === "TURN_ENDED") counts["loop turns"]++;
@@ -103,5 +95,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
   const page = inCheckout("docs/evidence/work-counts.md");
-  await expect(readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdown(rows))).toMatchFileSnapshot(page);
+  await expect(readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows))).toMatchFileSnapshot(
+    page,
+  );
 });

@@ -10,6 +10,7 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ["fuzz", ["test/fuzz/main.ts", "send requests with hostile sizes, counts and orders"]],
   ["bench-clients", ["bench/clients/main.ts", "compare the client with other clients"]],
   ["bench-history", ["bench/comparison/history-main.ts", "show how costs have changed on this machine"]],
+  ["bench-publish", ["bench/report/publish-main.ts", "write the tables of a run into the documentation"]],
   ["package-aliases", ["scripts/package/aliases-main.ts", "write the packages that replace other clients"]],
   ["package-client", ["scripts/package/client-main.ts", "write the package with only the client"]],
   ["reference", ["scripts/package/reference-main.ts", "write the API reference"]],

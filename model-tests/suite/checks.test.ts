@@ -1,0 +1,12 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { withGenerated } from "../../src/testing/support/doc-tables.ts";
+import { CHECKS } from "./checks.ts";
+
+test("docs/evidence/models.md has the bounds of the searches", async () => {
+  const listed = CHECKS.filter(({ name, length }) => length === "quick" && !/^(servers|zab-tla)\//.test(name));
+  const lines = listed.map(({ name, bounds }) => `- \`${name}\`: ${bounds}\n`);
+  const page = inCheckout("docs/evidence/models.md");
+  await expect(withGenerated(readFileSync(page, "utf8"), lines.join(""))).toMatchFileSnapshot(page);
+});
