@@ -1,0 +1,177 @@
+/** Brings real servers into the situations of docs/guide/troubleshoot.md, and types what the page says. */
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { describe, expect, test } from "vitest";
+import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { curl, unless } from "../../linearizability/cluster/installed.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { connect } from "../../src/client/index.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { GUIDE } from "./blocks.ts";
+
+const PAGE = readFileSync(join(GUIDE, "troubleshoot.md"), "utf8");
+const SECTIONS = new Map(PAGE.split("\n### ").map((text) => [text.slice(0, text.indexOf("\n")), text]));
+const ZOETROPE = inCheckout("bin/zoetrope");
+
+interface Situation {
+  readonly servers: number;
+  /** What server 1 logs after `cause`. */
+  readonly says: string;
+  /** Is given stopped servers that have the nodes /first, /second and /third. */
+  cause(first: ServerProcess, ensemble: Ensemble): unknown;
+  /** The nodes that are served after the commands; default: all. */
+  readonly kept?: readonly string[];
+  /** What the operator does besides. */
+  mend?(first: ServerProcess): void;
+}
+
+const logsOf = ({ directory }: ServerProcess): string =>
+  /^dataLogDir=(.*)/m.exec(readFileSync(join(directory, "zoo.cfg"), "utf8"))?.[1] ?? directory;
+
+function damage({ filesDir }: ServerProcess): void {
+  for (const name of readdirSync(filesDir).filter((it) => it.startsWith("log."))) {
+    const file = join(filesDir, name);
+    writeFileSync(file, readFileSync(file, "latin1").replace("/second", "/sekond"), "latin1");
+  }
+}
+
+async function emptyTheOthers(_: ServerProcess, { servers: [, ...others] }: Ensemble): Promise<void> {
+  for (const server of others) server.wipe();
+  for (const server of others) server.start();
+  for (const server of others) await server.serves();
+}
+
+const SITUATIONS: Readonly<Record<string, Situation>> = {
+  "A setting is wrong": {
+    servers: 1,
+    says: "Cannot use",
+    cause: (first) => first.set("dataLogDir", join(first.directory, "zoo.cfg")),
+    mend: (first) => first.set("dataLogDir", first.dataDir),
+  },
+  "The log's volume is missing": {
+    servers: 1,
+    says: "is not the log directory that belongs",
+    cause(first) {
+      for (const name of readdirSync(first.filesDir)) if (name.startsWith("log.")) rmSync(join(first.filesDir, name));
+      first.set("dataLogDir", join(first.dataDir, "empty"));
+    },
+    kept: [],
+  },
+  "Files are in the wrong directory": {
+    servers: 1,
+    says: "MISPLACED_FILE",
+    cause(first) {
+      // As Apache ZooKeeper leaves them.
+      for (const name of readdirSync(first.filesDir))
+        if (name.startsWith("zoetrope.")) rmSync(join(first.filesDir, name));
+      first.set("dataLogDir", join(first.dataDir, "logs"));
+    },
+  },
+  "The directory is a backup": {
+    servers: 1,
+    says: "is a backup",
+    async cause({ dataDir, filesDir }) {
+      await execa(ZOETROPE, ["backup", "--once", dataDir, `${dataDir}.copy`]);
+      rmSync(filesDir, { recursive: true });
+      renameSync(`${dataDir}.copy/version-2`, filesDir);
+    },
+  },
+  "The only server is damaged": { servers: 1, says: "CORRUPT_RECORD", cause: damage, kept: ["first"] },
+  "A majority is damaged": {
+    servers: 3,
+    says: "DAMAGED",
+    cause: (_, { servers }) => servers.slice(0, 2).forEach(damage),
+  },
+  "This server has writes that the others lack": { servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers },
+  "Take the data of the others": { servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers, kept: [] },
+  "A member is started alone": {
+    servers: 3,
+    says: "OTHER_ENSEMBLE",
+    cause: (first) => first.configure((text) => text.replace(/^server\..*/gm, "")),
+  },
+};
+
+async function filled(servers: number): Promise<Ensemble> {
+  const ensemble = await startEnsemble({
+    servers,
+    ownSettings: ({ admin }) => [
+      "preAllocSize=64",
+      "admin.enableServer=true",
+      `admin.serverPort=${admin}`,
+      "admin.serverAddress=127.0.0.1",
+    ],
+  });
+  await using zk = connect(ensemble.server(1).address);
+  for (const name of ["first", "second", "third"]) await zk.create(`/${name}`);
+  for (const { address } of ensemble.servers) {
+    await using other = connect(address);
+    await other.sync("/");
+  }
+  return ensemble;
+}
+
+/** Runs the section's commands for server 1. Each must succeed. */
+async function type(title: string, ensemble: Ensemble): Promise<string> {
+  const first = ensemble.server(1);
+  const env = {
+    PATH: `${inCheckout("bin")}:${process.env["PATH"]}`,
+    CFG: join(first.directory, "zoo.cfg"),
+    DATA: first.dataDir,
+    LOGS: logsOf(first),
+    ADMIN: `http://127.0.0.1:${first.ports.admin}`,
+  };
+  for (const { id, log } of ensemble.servers) writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
+  let output = "";
+  for (const line of /```sh\n(.*?)\n```/s.exec(SECTIONS.get(title)!)![1]!.split("\n")) {
+    const command = line.replace(/DIR(\d)/g, "$1").replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
+    output += (await execa("bash", ["-ec", command], { env, cwd: join(first.directory, "..") })).stdout;
+  }
+  return output;
+}
+
+describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 }, () => {
+  test("that only look work on running servers", async () => {
+    await using ensemble = await filled(3);
+    let output = "";
+    for (const [title, text] of SECTIONS)
+      if (text.includes("```sh") && !(title in SITUATIONS)) output += await type(title, ensemble);
+    expect(output).toMatch(/^ok.*leader_id.*leads epoch.*fsynctime.*num_total_watches.*The nodes are the same/s);
+    expect(output).toContain(`pid=${ensemble.server(1).pid},`);
+    expect(output).not.toMatch(/"error" ?: ?"/);
+  });
+
+  test.each(Object.entries(SITUATIONS))("%s", async (title, { servers, says, cause, mend, kept }) => {
+    await using ensemble = await filled(servers);
+    const first = ensemble.server(1);
+    await ensemble.stopAll();
+    await cause(first, ensemble);
+    first.start();
+    expect(PAGE).toContain(`\`${says}\``);
+    await expect.poll(() => first.log).toContain(says);
+    await ensemble.stopAll();
+    await type(title, ensemble);
+    mend?.(first);
+    ensemble.startAll();
+    await first.serves();
+    await using zk = connect(first.address);
+    expect((await zk.getChildren("/")).toSorted()).toEqual([...(kept ?? ["first", "second", "third"]), "zookeeper"]);
+  });
+});
+
+test("the page has every alert", () => {
+  const alerts = readFileSync(inCheckout("deploy/prometheus/alerts.yml"), "utf8").match(/(?<=- alert: )\w+/g)!;
+  expect(alerts.filter((name) => !PAGE.includes(`**${name}**`))).toEqual([]);
+});
+
+test("the page has every code with which storage stops a server", () => {
+  const sources = ["spec/storage", "src/server"].flatMap((folder) =>
+    readdirSync(inCheckout(folder), { recursive: true, encoding: "utf8" })
+      .filter((name) => /(?<!\.test)\.ts$/.test(name))
+      .map((name) => readFileSync(inCheckout(join(folder, name)), "utf8")),
+  );
+  const raised = /(?:because\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
+  const codes = [...sources.join("").matchAll(raised)].map(([, code]) => code);
+  expect(codes.length).toBeGreaterThan(15);
+  expect(codes.filter((code) => !PAGE.includes(`\`${code}\``))).toEqual([]);
+});
