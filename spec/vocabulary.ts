@@ -80,3 +80,10 @@ export interface Vote {
 
 export type PeerState = "LOOKING" | "FOLLOWING" | "LEADING" | "OBSERVING";
 export type LearnerKind = "participant" | "observer";
+
+export const MAX_SERVER_ID = 2 ** 31 - 1;
+
+/** null unless the text is a whole number from 0 to MAX_SERVER_ID. */
+export function parseServerId(text: string): ServerId | null {
+  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID ? (Number(text) as ServerId) : null;
+}

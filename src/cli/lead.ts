@@ -1,5 +1,6 @@
 /** `zoetrope lead SERVER`: makes this server the leader of its running ensemble. */
 
+import { parseServerId } from "../../spec/vocabulary.ts";
 import { escapeControls } from "../common/untrusted-text.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "./command-line.ts";
 
@@ -32,7 +33,7 @@ const PATIENCE_MS = 15_000;
 export const leadCommand = runnable(command, lead);
 
 async function lead(successor: string, { admin, auth }: OptionsOf<typeof command>): Promise<number> {
-  if (!/^\d{1,3}$/.test(successor))
+  if (parseServerId(successor) === null)
     throw new UsageError(`The server is given by its number, such as 2, not "${successor}".`);
   // Not checked by commander, whose message would repeat the password.
   if (auth === undefined || !/^digest:\P{Cc}+$/u.test(auth))

@@ -1,6 +1,7 @@
 /** `POST /commands/lead?server=N`: makes another server of the ensemble the leader. Only the present leader can do so. */
+
 import type { IncomingMessage } from "node:http";
-import type { ServerId } from "../../../spec/vocabulary.ts";
+import { parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
 import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 import { problem } from "./snapshot-route.ts";
@@ -17,9 +18,8 @@ const no = (status: number, error: string): HttpAnswer => problem(status, error,
 export function leadershipTransferRoute({ path, server: { view }, order }: LeadershipTransferRouteOptions): HttpRoute {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
-    const text = url.searchParams.get("server") ?? "";
-    if (!/^\d{1,3}$/.test(text)) return no(400, "The number of a server is missing: ?server=N");
-    const successor = Number(text) as ServerId;
+    const successor = parseServerId(url.searchParams.get("server") ?? "");
+    if (successor === null) return no(400, "The number of a server is missing: ?server=N");
     const mode = view.mode();
     if (mode === null) return no(500, "This ZooKeeper instance is not currently serving requests");
     if (mode === "standalone") return no(409, "This server belongs to no ensemble");

@@ -6,6 +6,7 @@
  */
 
 import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
+import { parseServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { MAX_CONFIGURATION_CHARACTERS, type Membership } from "./ensemble/membership.ts";
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
@@ -21,7 +22,7 @@ import {
   refuseUnsupportedProtection,
 } from "./security/protection.ts";
 import { readSaslLogins, type SaslLogins } from "./security/sasl-logins.ts";
-import { parseServerId, parseVersion, ServerLines, versionInName } from "./server-lines.ts";
+import { parseVersion, ServerLines, versionInName } from "./server-lines.ts";
 import type { MutableSettings, Settings } from "./settings.ts";
 
 export { ConfigError } from "./config-error.ts";

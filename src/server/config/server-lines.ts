@@ -2,12 +2,11 @@
  * The lines of the configuration: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in its
  * `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
  */
-import type { ServerId } from "../../../spec/vocabulary.ts";
+
+import { MAX_SERVER_ID, parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { endpointsOf, parseServerSpec, SERVER_SPEC_SHAPE, type ServerSpec } from "./ensemble/server-address.ts";
 import type { PropertyEntry } from "./properties.ts";
-
-const MAX_SERVER_ID = 2 ** 31 - 1;
 
 /** Reads the lines of one configuration and remembers their locations for messages. */
 export class ServerLines {
@@ -126,10 +125,6 @@ export class ServerLines {
   #wrong(key: string, value: string, expected: string): ConfigError {
     return new ConfigError(this.#places.get(key)!, key, value, expected);
   }
-}
-
-export function parseServerId(text: string): ServerId | null {
-  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID ? (Number(text) as ServerId) : null;
 }
 
 /**

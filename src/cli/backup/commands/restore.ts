@@ -37,7 +37,10 @@ export const restoreCommandLine = commandLine(
     "the epoch of the new history: the same for all servers, and above every epoch that clients have seen; default: the last one in the backup plus 1000",
   )
   .optionsGroup("With --into:")
-  .option("--replace", "also change and delete existing nodes; without it, only missing nodes are created")
+  .option(
+    "--replace",
+    "also change and delete existing nodes; without it, nothing is restored if an existing node differs",
+  )
   .option("--dry-run", "list what would be changed, and change nothing")
   .option("--auth <scheme:credentials>", "such as digest:super:password")
   .option("--client-configuration <file>", "for TLS and SASL, in the format of zkCli.sh");

@@ -3,8 +3,9 @@
  * tells which of two configurations is newer. Its text form is that of /zookeeper/config, notifications and NEWLEADER
  * (QuorumVerifier.toString).
  */
+
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+import { parseServerId, type ServerId } from "../../../../spec/vocabulary.ts";
 import {
   ensembleConfigText,
   formatEndpoints,
@@ -40,10 +41,11 @@ export function parseMembership(text: string): Membership | null {
   for (const line of text.split("\n")) {
     if (line.trim() === "" || line.startsWith("#")) continue;
     // Peers send this text. If two parts of the pattern could match the same blanks, a line could take minutes.
-    const match = /^(?:(server|group|weight)\.(\d{1,9})|version)\s*=\s*(\S.*)?$/.exec(line.trim());
+    const match = /^(?:(server|group|weight)\.(\d{1,10})|version)\s*=\s*(\S.*)?$/.exec(line.trim());
     if (match === null) return null;
-    const [, kind, number = "", value = ""] = match;
-    const id = Number(number) as ServerId;
+    const [, kind, number = "0", value = ""] = match;
+    const id = parseServerId(number);
+    if (id === null) return null;
     if (kind === "server") {
       const spec = parseServerSpec(id, value);
       if (spec === null) return null;

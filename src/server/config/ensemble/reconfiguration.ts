@@ -3,7 +3,8 @@
  * QuorumPeerConfig.parseDynamicConfig). The leader checks separately whether servers can start with the new
  * configuration, and whether a quorum of it is up to date.
  */
-import type { ServerId } from "../../../../spec/vocabulary.ts";
+
+import { parseServerId, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { MAX_CONFIGURATION_CHARACTERS, type Membership, parseMembership } from "./membership.ts";
 import { endpointsOf, parseServerSpec, type ServerSpec, wildcardAsNull } from "./server-address.ts";
@@ -68,9 +69,9 @@ function incremental(current: Membership, { joiningServers, leavingServers }: Re
     if (key === undefined || value === undefined || more.length > 0)
       return badArguments(`${entry} is not of the form server.ID=HOST:PORT:PORT;PORT`);
     const number = key.slice(key.lastIndexOf(".") + 1);
-    if (!/^\d{1,3}$/.test(number))
-      return { err: ErrorCode.MARSHALLINGERROR, reason: `${number} is not the number of a server` };
-    const server = parseServerSpec(Number(number) as ServerId, value);
+    const id = parseServerId(number);
+    if (id === null) return { err: ErrorCode.MARSHALLINGERROR, reason: `${number} is not the number of a server` };
+    const server = parseServerSpec(id, value);
     if (server === null) return badArguments(`the address in ${entry} is invalid`);
     if (server.client === null) return badArguments(`${entry} has no client port: it must end with ;PORT`);
     for (const address of addressesOf(server)) {

@@ -106,8 +106,8 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   /** Called every half tick: sends pings, checks for silent learners, and expires sessions. */
   tick(fullTick: boolean): void {
     const now = this.world.nowMs();
-    // A learner that acknowledges nothing, perhaps because of a full disk, is disconnected if the others still form a
-    // quorum without it. Otherwise it stays, since a new leader would have the same problem, and reads would stop too.
+    // A follower that acknowledges nothing, perhaps because of a full disk, is disconnected if a voter is absent, which
+    // could take its place. If all follow it stays, since a new leader would find the same disks, and reads would stop too.
     const present = this.#present();
     const everybodyFollows = votersOf(this.world.quorum).every((id) => present.has(id));
     this.attend((handler) => {
