@@ -160,6 +160,22 @@ test("with ports, clients in other processes are served, and remain connected wh
   expect(await ensemble.tree()).toEqual({});
 });
 
+test("with ports, the shortest session of a silent client outlives an advance", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true });
+  const port = Number(/:(\d+)/.exec(ensemble.connectString)?.[1]);
+  const socket = connectSocket(port, "127.0.0.1");
+  t.onTestFinished(() => void socket.destroy());
+  // A ConnectRequest with a timeout of 1000 ms and an empty password.
+  const request = Buffer.alloc(32);
+  request.writeInt32BE(28, 0);
+  request.writeInt32BE(1000, 16);
+  socket.write(request);
+  await new Promise((resolve) => socket.once("data", resolve));
+  await ensemble.advance("20 s");
+  const asking = connectSocket(port, "127.0.0.1", () => asking.write("cons"));
+  expect(String(await asking.toArray())).toContain("to=1000");
+});
+
 describe("time", () => {
   test("passes for a lock that the test waits for, up to its time limit", async (t) => {
     const ensemble = await TestEnsemble.for(t);

@@ -89,7 +89,8 @@ function passOn(socket: Socket, network: SimNetwork, clock: VirtualClock, server
   });
 }
 
-const PING_EVERY_MS = 1000;
+/** A third of the shortest session. */
+const PING_EVERY_MS = 333;
 /** Header of a ping: length 8, xid -2, opcode 11. */
 const PING = Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11]);
 

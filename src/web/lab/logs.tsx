@@ -1,6 +1,6 @@
 /** The ends of all logs: a row for each server, and a column for each txn that any of them has logged. */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
-import type { TxnState } from "./log-watch.ts";
+import type { TxnState } from "../../testing/host/log-watch.ts";
 import type { LabWorld } from "./world.ts";
 
 const COLUMNS = 12;

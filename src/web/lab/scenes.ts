@@ -1,5 +1,5 @@
 /** Prepared scenes: scripted scenarios with explanations. */
-import type { TxnState } from "./log-watch.ts";
+import type { TxnState } from "../../testing/host/log-watch.ts";
 import { serverStatus } from "./server-status.ts";
 import { type Action, allCables, type LabWorld } from "./world.ts";
 

@@ -7,8 +7,8 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { registerWorld } from "../../client/world-registry.ts";
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import { memberConfig } from "../../testing/ensemble-config.ts";
+import { LogWatch } from "../../testing/host/log-watch.ts";
 import { SimEnsemble } from "../../testing/host/sim-ensemble.ts";
-import { LogWatch } from "./log-watch.ts";
 import { type Message, messageOf } from "./messages.ts";
 import { Writer } from "./writer.ts";
 

@@ -1,7 +1,7 @@
 /** Follows one server's log, from the files on its disk and the txns in its tree. */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../server/persistence/log/log-format.ts";
-import type { SimServer } from "../../testing/host/sim-server.ts";
+import type { SimServer } from "./sim-server.ts";
 
 /**
  * "applied": committed, but not in this log, because the disk is slow or the txn came in a snapshot.
