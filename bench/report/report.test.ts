@@ -106,5 +106,5 @@ test("the README gets the weakest rows, and only from a complete run", () => {
     run,
     goals.filter(({ met }) => met !== null),
   );
-  expect(tables["README.md"]).toMatch(/2026-01-02.*9\.0 × better.*900 reads a second[^\n]*4\.0 × worse/s);
+  expect(tables["README.md"]).toMatch(/2026-01-02.*9\.00 × better.*900 reads a second[^\n]*4\.00 × worse/s);
 });
