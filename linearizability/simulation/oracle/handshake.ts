@@ -138,7 +138,9 @@ export class Handshake {
   #attach(session: Session): void {
     const { connection, facts, process } = this.#place;
     this.session = session;
-    session.timeoutsMs.push(this.timeoutMs);
+    // Only a server that does not know the session yet may pass on a longer timeout than it was opened with.
+    const knownMs = facts.config.standalone ? undefined : process.database.sessions.get(session.id);
+    session.timeoutsMs.push(Math.min(this.timeoutMs, knownMs ?? this.timeoutMs));
     session.believedUntilMs = 0;
     session.activeMs = facts.clock.nowMs;
     // Of two moves that are under way together, a server cannot tell which is the later.

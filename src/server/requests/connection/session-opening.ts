@@ -189,7 +189,7 @@ export class SessionOpening {
   /** The ensemble has confirmed the session, so its client gets an answer. */
   confirm(connection: ClientConnection): void {
     // This server may have learned of the session only since the request.
-    this.#limitTimeout(connection);
+    this.#limitTimeout(connection, connection.sessionId);
     const { sessionId, timeoutMs } = connection;
     this.#options.charts.timers.clear(slowMoveTimer(connection));
     const password = this.#passwords.of(sessionId);
@@ -240,7 +240,7 @@ export class SessionOpening {
   }
 
   #reattach(connection: ClientConnection, upstream: Upstream, sessionId: SessionId, lastZxidSeen: number): void {
-    this.#limitTimeout(connection);
+    this.#limitTimeout(connection, sessionId);
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
       return this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
@@ -259,9 +259,9 @@ export class SessionOpening {
   }
 
   /** The next leader will know only the timeout with which the session was created. */
-  #limitTimeout(connection: ClientConnection): void {
+  #limitTimeout(connection: ClientConnection, sessionId: SessionId): void {
     const createdWithMs =
-      this.#upstream?.mode === "standalone" ? undefined : this.#options.database.sessions.get(connection.sessionId);
+      this.#upstream?.mode === "standalone" ? undefined : this.#options.database.sessions.get(sessionId);
     connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
   }
 
