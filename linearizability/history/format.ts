@@ -85,7 +85,7 @@ export const RunManifest = S.Struct({
   /** Whether a session may be known only to its server, until it creates an ephemeral node. */
   localSessions: S.optional(S.Boolean),
   servers: S.Array(Count),
-  /** Names of the workloads. The checker derives requirements from them (docs/fault-runs.md). */
+  /** Names of the workloads. The checker derives requirements from them. */
   workloads: Strings,
   nemeses: Strings,
   tickTimeMs: Count,

@@ -31,7 +31,7 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
       "one run of 100 seconds: 3 servers; registers, pipelines, watches, short sessions; kill, pause, partition, SNAP",
   },
   standard: { about: "20 runs, 24 minutes: 5 servers; all workloads, each under kill, pause, partition and slow disk" },
-  nightly: { about: "all workloads under every nemesis, a minute each, and under all of them at once: some 5 hours" },
+  nightly: { about: "all workloads under every nemesis, a minute each, and under all of them at once: some 6 hours" },
   soak: { about: "a million operations and more under everything at once, 5 servers: some 90 minutes" },
 };
 

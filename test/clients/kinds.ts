@@ -6,10 +6,8 @@ import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import type { ServerKind } from "../../linearizability/cluster/launch.ts";
 
 const oracle = process.env["ZOETROPE_ORACLE"];
+if (oracle && apacheClassPath === null)
+  throw new Error("ZOETROPE_ORACLE needs Apache ZooKeeper, which is not installed.");
 
 export const KINDS: readonly ServerKind[] =
-  oracle === undefined || oracle === "" || apacheClassPath === null
-    ? ["zoetrope"]
-    : oracle === "only"
-      ? ["apache"]
-      : ["zoetrope", "apache"];
+  oracle === undefined || oracle === "" ? ["zoetrope"] : oracle === "only" ? ["apache"] : ["zoetrope", "apache"];

@@ -7,7 +7,7 @@
  * acceptedEpoch has a copy, which is written at the same time: no other server could tell what this one has promised.
  *
  * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is
- * overwritten in place with one sync. This matters because an election waits for four of these writes.
+ * overwritten in place with one sync. This matters because an election waits for these writes.
  */
 
 import type { Identity } from "../../../spec/ensemble/identity.ts";
