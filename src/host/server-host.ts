@@ -12,6 +12,7 @@ import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts"
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ServerConfig } from "../server/config/config.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
+import type { LostLog } from "../server/persistence/storage-facts.ts";
 import { Server } from "../server/server.ts";
 import type { Database } from "../server/tree/database.ts";
 import { watchKeytab } from "./config/keytab-watch.ts";
@@ -72,7 +73,8 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
     purpose: config.file,
     warn: (message) => report({ level: "warn", message }),
   });
-  await claimDirectories(diskDirs(config.dataDir, config.dataLogDir), report).catch((error: unknown) => {
+  const dirs = diskDirs(config.dataDir, config.dataLogDir);
+  const lostLog = await claimDirectories(dirs, report, { isMember: !config.standalone }).catch((error: unknown) => {
     release();
     throw error;
   });
@@ -89,7 +91,7 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   }).finally(release);
   // It outlasts a restore, which replaces the host.
   const audit = config.auditEnabled ? openAuditLog(config, report) : null;
-  let host = new ServerHost(config, report, audit);
+  let host = new ServerHost(config, report, audit, lostLog);
   let replacing = false;
   /** The beginning of the last restored history, which the server may not have loaded yet. */
   let restored = 0;
@@ -156,7 +158,7 @@ class ServerHost {
   #performing = false;
   #exited = false;
 
-  constructor(config: ServerConfig, report: Reporter, audit: AuditLog | null) {
+  constructor(config: ServerConfig, report: Reporter, audit: AuditLog | null, lostLog?: LostLog) {
     this.#report = report;
     let end: (code: number) => void = () => {};
     this.ended = new Promise((resolve) => {
@@ -172,6 +174,7 @@ class ServerHost {
       environment,
       cryptography,
       host: hostFacts(config),
+      lostLog,
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
       configurationHistory: files.history,
       membershipChanged: (configuration) => files.keep(configuration),

@@ -26,7 +26,7 @@ import { storageConfig } from "./config/storage-config.ts";
 import { LeadershipTransfer } from "./leadership-transfer.ts";
 import { turnOf } from "./persistence/snapshot/snapshot-schedule.ts";
 import { Storage } from "./persistence/storage.ts";
-import { traceWrites } from "./persistence/storage-facts.ts";
+import { type LostLog, traceWrites } from "./persistence/storage-facts.ts";
 import { CommittedLog } from "./replication/committed-log.ts";
 import { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ConfigurationHistory } from "./replication/membership/ensemble-membership.ts";
@@ -42,6 +42,7 @@ export interface ServerOptions {
   readonly environment: Environment;
   readonly cryptography: Cryptography;
   readonly host: HostFacts;
+  readonly lostLog?: LostLog | undefined;
   /** Receives audit events (`audit.enable`). */
   readonly audited?: (event: AuditEvent) => void;
   /** Called with each configuration that takes effect (`reconfigEnabled`), in the format of /zookeeper/config. */
@@ -149,6 +150,7 @@ export class Server implements OperatedServer {
       // Snapshots divide their work by elapsed time, so they need a clock that runs during a step.
       environment: options.environment,
       config: storageConfig(config),
+      lostLog: options.lostLog,
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestMs(),
       pacing: {

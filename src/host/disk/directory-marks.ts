@@ -2,6 +2,7 @@
  * Files in `version-2` that tell a server whether these directories hold its whole history. Snapshots and logs cannot:
  * a snapshot without the log after it, or a backup, is a valid earlier state. Apache ZooKeeper ignores these files.
  */
+
 import { existsSync, readdirSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { counterOf } from "../../../spec/vocabulary.ts";
 import { messageOf } from "../../common/errors.ts";
 import type { Reporter } from "../../common/io/environment.ts";
 import { logsOf, type StoredFile, snapshotsOf } from "../../server/persistence/file-names.ts";
+import type { LostLog } from "../../server/persistence/storage-facts.ts";
 import { StartError } from "../start-error.ts";
 import { type DiskDirs, OWNER_ONLY } from "./disk.ts";
 import { readIfThere, replaceFile } from "./files.ts";
@@ -16,6 +18,7 @@ import { readIfThere, replaceFile } from "./files.ts";
 const BACKUP = "zoetrope.backup";
 const DATA = "zoetrope.dataDir";
 const LOG = "zoetrope.dataLogDir";
+const NO_LOG = "it contains no log";
 
 /** The content of DATA and LOG. */
 interface Mark {
@@ -27,16 +30,43 @@ interface Mark {
 
 /**
  * Checks the locked directories before a server reads them, and marks them as belonging together.
+ * @returns the damage, if a member of an ensemble has lost its log. Nothing is marked until its repair has begun, so
+ * the right volume can still be mounted.
  * @throws StartError if the server would start with an earlier or foreign history
  */
-export async function claimDirectories(dirs: DiskDirs, report: Reporter): Promise<void> {
+export async function claimDirectories(
+  dirs: DiskDirs,
+  report: Reporter,
+  { isMember = false } = {},
+): Promise<LostLog | undefined> {
   if (existsSync(join(dirs.snap, BACKUP))) {
     const message =
       `${dirs.data} is a backup (${join(dirs.snap, BACKUP)}): a server would continue its sessions and use zxids again. ` +
       `Make a data directory from it: zoetrope restore ${dirs.data} --to DIRECTORY`;
     throw new StartError("BACKUP", message);
   }
+  if (isMember && hasLostLog(dirs)) {
+    const message = `${dirs.log} has lost its log. Is it on a persistent volume, and is that mounted?`;
+    const givenUp = () =>
+      void mark(dirs, report).catch((error) => report({ level: "warn", message: messageOf(error) }));
+    return { damage: { code: "LOG_LOST", message, file: "log", offset: 0 }, givenUp };
+  }
   checkLogDirectory(dirs, "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.");
+  await mark(dirs, report);
+  return undefined;
+}
+
+export function hasLostLog(dirs: DiskDirs): boolean {
+  return (
+    mismatch(dirs, markIn(join(dirs.snap, DATA)), markIn(join(dirs.log, LOG))) === NO_LOG && !areLogsLeftBehind(dirs)
+  );
+}
+
+function areLogsLeftBehind({ snap, log }: DiskDirs): boolean {
+  return snap !== log && logsOf(filesIn(snap)).length > 0;
+}
+
+async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
   const [data, log] = [join(dirs.snap, DATA), join(dirs.log, LOG)];
   const known = markIn(data);
   if (known === null) warnWithoutLog(dirs, report);
@@ -60,6 +90,11 @@ export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
   const [data, log] = [join(dirs.snap, DATA), join(dirs.log, LOG)];
   const problem = mismatch(dirs, markIn(data), markIn(log));
   if (problem === null) return;
+  if (problem === NO_LOG && areLogsLeftBehind(dirs))
+    throw new StartError(
+      "MISPLACED_FILE",
+      `The logs are in the wrong directory. To move them, run: mv ${dirs.snap}/log.* ${dirs.log}`,
+    );
   const message =
     `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ${problem}. ${advice} ` +
     `To use these files although acknowledged writes may be missing, run: rm -f ${data} ${log}`;
@@ -79,7 +114,7 @@ function mismatch(dirs: DiskDirs, data: Mark | null, log: Mark | null): string |
   const hasLogs = logsOf(filesIn(dirs.log)).length > 0;
   const needsLogs = data !== null && data.starts > 0 && snapshotsOf(filesIn(dirs.snap)).length > 0;
   // Logs without a mark were moved here by the operator.
-  if (log === null) return needsLogs && !hasLogs ? "it contains no log" : null;
+  if (log === null) return needsLogs && !hasLogs ? NO_LOG : null;
   if (log.id !== data?.id) return needsLogs || hasLogs ? "it was used with another data directory" : null;
   return needsLogs && log.starts < data.starts ? "it was not used at the last start" : null;
 }

@@ -52,9 +52,8 @@ interface EpochWrite {
   readonly failed: (failure: StorageFailure) => void;
 }
 
-/** File names are hexadecimal, epoch files decimal. */
 const WAY_OUT =
-  "The data is whole: stop all servers, put the epoch of the newest log file (the digits of its name before the last eight, as a decimal number: log.1500000001 is of epoch 21) into currentEpoch and acceptedEpoch of each, remove acceptedEpoch.copy, and start them again.";
+  "If the other servers have a leader, move this server's version-2 directories aside and start it. Otherwise see `zoetrope salvage`.";
 
 export class EpochFiles {
   readonly #disk: DiskClient;

@@ -61,6 +61,13 @@ export const STANDALONE_NOTE = "standalone";
 /** Note in currentEpoch: damaged files have been set aside, and no leader's history was acknowledged since. */
 export const REPAIR_NOTE = "repair";
 
+/** The host has found the log directory empty, although there was a log. The snapshots alone would look like a history. */
+export interface LostLog {
+  readonly damage: StorageFailure;
+  /** Called when the server has durably given up its vote and its snapshots, so that a new log may begin. */
+  givenUp(): void;
+}
+
 export interface LoggedTxn {
   readonly zxid: Zxid;
   readonly entry: Buffer;

@@ -47,6 +47,7 @@ import {
   type LogReading,
   type LogReadingEnd,
   type LogVisitor,
+  type LostLog,
   type RareFact,
   REPAIR_NOTE,
   type ReplayedTxn,
@@ -74,6 +75,7 @@ export interface StorageOptions {
   readonly config: StorageConfig;
   /** Whether other servers can have a quorum without this one, and replace damaged files; default: no. */
   readonly mayRepair?: () => boolean;
+  readonly lostLog?: LostLog | undefined;
   readonly stepped?: ChartSteps;
   readonly tracer?: Tracer | null;
   /** Without it, snapshots do not pause. */
@@ -94,6 +96,7 @@ export class Storage {
   /** Receives the results of disk effects. */
   readonly disk: DiskClient;
   readonly #options: StorageOptions;
+  #lostLog: LostLog | undefined;
   /** Receives facts that the rest of the server may rely on. */
   listener: StorageListener;
   readonly #tracer: Tracer | null;
@@ -117,6 +120,7 @@ export class Storage {
   constructor(options: StorageOptions) {
     const { config, environment, report, database, counters, stepped } = options;
     this.#options = options;
+    this.#lostLog = options.lostLog;
     this.logsTxns = config.logsTxns;
     this.#tracer = options.tracer ?? null;
     const { fact = () => {} } = options;
@@ -501,6 +505,10 @@ export class Storage {
         counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
         counters?.recoveredTxns.add(txns);
         if (setsAside && counters !== undefined) counters.repairs++;
+        if (setsAside) {
+          this.#lostLog?.givenUp();
+          this.#lostLog = undefined;
+        }
         // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
         this.#log.start(lastZxid, txns, bytes);
         this.#send({ type: "RECOVERY_ENDED", damage });
@@ -514,7 +522,7 @@ export class Storage {
       },
       failed: (failure) => this.#fail(failure),
     };
-    const { damage } = this.#chart.context;
+    const damage = this.#chart.context.damage ?? this.#lostLog?.damage ?? null;
     new Recovery(options, { ...order, mayRepair: mayRepair?.() ?? false, damage }).start();
   }
 

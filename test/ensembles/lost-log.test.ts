@@ -1,0 +1,86 @@
+/** Many manifests keep only dataDir, so that each new pod has an empty dataLogDir. */
+import { renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { sleep } from "../../linearizability/cluster/until.ts";
+import { connect } from "../../src/client/index.ts";
+
+const three = () => startEnsemble({ servers: 3, ownSettings: ({ home }) => [`dataLogDir=${home}-log`] });
+const logOf = ({ directory }: ServerProcess): string => `${directory}-log`;
+
+/** Also removes lastCommitted, which may lag and so must not be what tells of the loss. */
+async function unmount(server: ServerProcess): Promise<void> {
+  await server.kill();
+  renameSync(logOf(server), `${logOf(server)}-away`);
+  rmSync(join(server.filesDir, "lastCommitted"), { force: true });
+}
+
+async function mount(server: ServerProcess): Promise<void> {
+  await server.kill();
+  rmSync(logOf(server), { recursive: true });
+  renameSync(`${logOf(server)}-away`, logOf(server));
+}
+
+async function write({ address }: ServerProcess): Promise<void> {
+  await using zk = connect(address);
+  await zk.create("/kept");
+}
+
+async function hasIt({ address }: ServerProcess): Promise<boolean> {
+  await using zk = connect(address);
+  return (await zk.exists("/kept")) !== null;
+}
+
+describe("servers that lose their logs", { timeout: 120_000 }, () => {
+  test("in turn keep the data, and refuse the old log afterwards", async () => {
+    await using ensemble = await three();
+    await write(ensemble.server(1));
+    for (const server of ensemble.servers) {
+      await unmount(server);
+      server.start();
+      await ensemble.serves();
+    }
+    await ensemble.stopAll();
+    ensemble.startAll();
+    await ensemble.serves();
+    for (const server of ensemble.servers) expect(await hasIt(server)).toBe(true);
+    await mount(ensemble.server(1));
+    ensemble.server(1).start();
+    await expect(ensemble.server(1).serves()).rejects.toThrow("not used at the last start");
+  });
+
+  test("give no vote to a server that lacks a write, also at a second start", async () => {
+    await using ensemble = await three();
+    const [loser, keeper, behind] = [ensemble.server(1), ensemble.server(2), ensemble.server(3)];
+    await behind.kill();
+    await ensemble.leader();
+    await write(loser);
+    await keeper.kill();
+    await unmount(loser);
+    behind.start();
+    for (const starts of [1, 2]) {
+      loser.start();
+      await expect.poll(() => loser.log.match(/cause=LOG_LOST/g)).toHaveLength(starts);
+      await sleep(2000);
+      expect([await loser.mode(), await behind.mode()]).toEqual([null, null]);
+      await loser.kill();
+    }
+    ensemble.startAll();
+    await ensemble.serves();
+    expect(await hasIt(loser)).toBe(true);
+  });
+
+  test("all at once change nothing, and serve when the volumes are back", async () => {
+    await using ensemble = await three();
+    await write(ensemble.server(1));
+    await Promise.all(ensemble.servers.map(unmount));
+    ensemble.startAll();
+    for (const server of ensemble.servers) await expect.poll(() => server.log).toContain("cause=LOG_LOST");
+    await Promise.all(ensemble.servers.map(mount));
+    ensemble.startAll();
+    await ensemble.serves();
+    expect(await hasIt(ensemble.server(2))).toBe(true);
+  });
+});
