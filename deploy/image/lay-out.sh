@@ -32,7 +32,7 @@ case "$1" in
   confluent)
     useradd --uid 1000 --non-unique --no-create-home appuser
     # Commands append settings to a template in /etc/confluent/docker.
-    writable /etc/kafka /etc/zookeeper/secrets /etc/confluent/docker /var/lib/zookeeper/data /var/lib/zookeeper/log ~appuser
+    writable /etc/kafka /etc/zookeeper/secrets /etc/confluent/docker /var/lib/zookeeper{,/data,/log} ~appuser
     chmod +t /etc/confluent/docker
     tools zookeeper-server-start zookeeper-shell cub
     for script in run configure launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done

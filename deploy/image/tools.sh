@@ -12,6 +12,11 @@ option() {
   echo "$2"
 }
 
+# Confluent's package brings this file.
+if [ "$tool $1" = "zookeeper-server-start /etc/kafka/zookeeper.properties" ] && [ ! -e "$1" ]; then
+  printf '%s\n' dataDir=/var/lib/zookeeper clientPort=2181 maxClientCnxns=0 admin.enableServer=false >"$1"
+fi
+
 case "$tool $1" in
   "zookeeper-server-start "*) SERVER_JVMFLAGS="$SERVER_JVMFLAGS $KAFKA_OPTS $EXTRA_ARGS" exec zkServer.sh start-foreground "$(readlink -f "$1")" ;;
   "zookeeper-shell "*) CLIENT_JVMFLAGS="$CLIENT_JVMFLAGS $KAFKA_OPTS" exec zkCli.sh -server "$@" ;;

@@ -57,6 +57,10 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     ["a manifest with its own command and volume", (at: string) => statefulSet(file("own-command.yaml"), at)],
     ["the official image", () => file("official.yaml")],
     ["the official image with mounted settings", () => file("official-mounted.yaml")],
+    [
+      "root without capabilities",
+      () => [{ ...single("official", {}, "data:/data", "log:/datalog"), cap_drop: ["ALL"] }],
+    ],
   ])("%s keeps its data", async (_, specs) => {
     await using deployment = new Deployment(engine);
     await survives(deployment, specs(deployment.directory));
@@ -255,10 +259,20 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     expect(await container!.exitCode()).toBe(1);
   });
 
-  test("a server warns of a volume that only another image would use", async () => {
+  test("a server warns of a volume that does not get its data", async () => {
     await using deployment = new Deployment(engine);
     await deployment.replace([single("official", {}, "data:/bitnami")]);
     await expect.poll(() => deployment.containers[0]!.log()).toContain("outside the volume at /bitnami");
+    await deployment.replace([single("confluent", confluent, "data:/var/lib/zookeeper")]);
+    await expect.poll(() => deployment.containers[0]!.log()).toContain("outside the volume at /var/lib/zookeeper");
+  });
+
+  test("Confluent's start script has default settings", async () => {
+    await using deployment = new Deployment(engine);
+    await deployment.replace([
+      { ...single("confluent", {}), command: "zookeeper-server-start /etc/kafka/zookeeper.properties" },
+    ]);
+    await expect.poll(() => shell(deployment.containers[0], "ls", "/")).toMatchObject({ ok: true });
   });
 
   test("a server does not start empty beside the data of another image", async () => {

@@ -92,6 +92,8 @@ function checkPlaces(dataDir: string, image: Image, others: readonly Image[]): v
 /** The original would start too, so these are only warnings. */
 function unusedVolumes(dataDir: string, others: readonly Image[]): string[] {
   const mounts = (readIfThere("/proc/self/mounts") ?? "").split("\n").map((line) => `${line.split(" ")[1]}/`);
+  const hidden = mounts.filter((mount) => mounts.includes(`${dataDir}/`) && dataDir.startsWith(mount));
+  if (hidden.length > 0) return [`${dataDir} is a volume of its own, so the data is outside the volume at ${hidden}.`];
   return others.flatMap((other) =>
     mounts
       .filter((mount) => `${other.dataDir}/`.startsWith(mount) && !`${dataDir}/`.startsWith(mount))
@@ -143,6 +145,12 @@ function leaveRoot(image: Image, variables: Variables, directories: readonly str
   const kept = image.name !== "official" && hasData(directories[0]!);
   const { uid, gid } = kept ? statSync(join(directories[0]!, "version-2")) : image.user;
   if (uid === 0 || variables.peek("ZOO_USER") === "root") return null;
+  try {
+    process.setgroups!([gid]);
+  } catch {
+    // Root without capabilities stays root.
+    return null;
+  }
   for (const directory of kept ? [] : [...directories, variables.peek("ZOO_LOG_DIR") ?? "/logs"]) {
     try {
       makeDirectory(directory);
@@ -153,7 +161,6 @@ function leaveRoot(image: Image, variables: Variables, directories: readonly str
       // It is read-only, or its file system has no owners. If that matters, the server says so.
     }
   }
-  process.setgroups!([gid]);
   process.setgid!(gid);
   process.setuid!(uid);
   return { uid, gid };
