@@ -49,7 +49,7 @@ export const DEEP: readonly Check[] = [
   { name: "commands", seconds: 100, tests: ["test/commands/"] },
   { name: "security", seconds: 50, tests: ["test/security/", "src/host/tls/"] },
   { name: "pages", seconds: 60, tests: ["test/pages/", "scripts/diagrams/"] },
-  { name: "package", seconds: 40, tests: ["test/package/", "test/guide/"] },
+  { name: "package", seconds: 150, tests: ["test/package/", "test/guide/"] },
   { name: "consumers", seconds: 120, tests: ["test/consumers/"] },
   { name: "deployments", seconds: 140, tests: ["test/deployments/"] },
   { name: "other", seconds: 25, tests: [""] },

@@ -15,7 +15,10 @@ const SECTIONS = new Map(PAGE.split("\n### ").map((text) => [text.slice(0, text.
 const ZOETROPE = inCheckout("bin/zoetrope");
 
 interface Situation {
+  readonly title: string;
   readonly servers: number;
+  /** Whether the servers have a dataLogDir; default: both are tried. */
+  readonly layouts?: readonly boolean[];
   /** What server 1 logs after `cause`. */
   readonly says: string;
   /** Is given stopped servers that have the nodes /first, /second and /third. */
@@ -29,73 +32,107 @@ interface Situation {
 const logsOf = ({ directory }: ServerProcess): string =>
   /^dataLogDir=(.*)/m.exec(readFileSync(join(directory, "zoo.cfg"), "utf8"))?.[1] ?? directory;
 
-function damage({ filesDir }: ServerProcess): void {
-  for (const name of readdirSync(filesDir).filter((it) => it.startsWith("log."))) {
-    const file = join(filesDir, name);
-    writeFileSync(file, readFileSync(file, "latin1").replace("/second", "/sekond"), "latin1");
-  }
-}
+/** Changes each log or snapshot of a server. */
+const spoil =
+  (kind: "log" | "snapshot", change: (file: string) => void) =>
+  (server: ServerProcess): void => {
+    const folder = join(kind === "log" ? logsOf(server) : server.dataDir, "version-2");
+    for (const name of readdirSync(folder)) if (name.startsWith(`${kind}.`)) change(join(folder, name));
+  };
+const damage = spoil("log", (file) =>
+  writeFileSync(file, readFileSync(file, "latin1").replace("/second", "/sekond"), "latin1"),
+);
+const loseLog = (server: ServerProcess) => rmSync(join(logsOf(server), "version-2"), { recursive: true, force: true });
+const promise =
+  (text: string) =>
+  (_: ServerProcess, { servers }: Ensemble): void => {
+    for (const { filesDir } of servers)
+      for (const name of ["acceptedEpoch", "acceptedEpoch.copy"]) writeFileSync(join(filesDir, name), text);
+  };
 
 async function emptyTheOthers(_: ServerProcess, { servers: [, ...others] }: Ensemble): Promise<void> {
   for (const server of others) server.wipe();
+  others.forEach(loseLog);
   for (const server of others) server.start();
   for (const server of others) await server.serves();
 }
 
-const SITUATIONS: Readonly<Record<string, Situation>> = {
-  "A setting is wrong": {
+const SITUATIONS: readonly Situation[] = [
+  {
+    title: "A setting is wrong",
     servers: 1,
+    layouts: [false],
     says: "Cannot use",
     cause: (first) => first.set("dataLogDir", join(first.directory, "zoo.cfg")),
     mend: (first) => first.set("dataLogDir", first.dataDir),
   },
-  "The log's volume is missing": {
+  {
+    title: "The log's volume is missing",
     servers: 1,
+    layouts: [true],
     says: "is not the log directory that belongs",
-    cause(first) {
-      for (const name of readdirSync(first.filesDir)) if (name.startsWith("log.")) rmSync(join(first.filesDir, name));
-      first.set("dataLogDir", join(first.dataDir, "empty"));
+    async cause(first) {
+      // This writes a snapshot.
+      await execa(ZOETROPE, ["cut", "--after", "0x3", join(first.directory, "zoo.cfg")]);
+      loseLog(first);
     },
-    kept: [],
+    kept: ["first", "second"],
   },
-  "Files are in the wrong directory": {
+  {
+    title: "Files are in the wrong directory",
     servers: 1,
-    says: "MISPLACED_FILE",
-    cause(first) {
-      // As Apache ZooKeeper leaves them.
-      for (const name of readdirSync(first.filesDir))
-        if (name.startsWith("zoetrope.")) rmSync(join(first.filesDir, name));
-      first.set("dataLogDir", join(first.dataDir, "logs"));
-    },
+    layouts: [false],
+    says: "in the wrong directory",
+    cause: (first) => first.set("dataLogDir", join(first.dataDir, "logs")),
   },
-  "The directory is a backup": {
+  {
+    title: "A majority is damaged",
+    servers: 3,
+    layouts: [true],
+    says: "LOG_LOST",
+    cause: (_, { servers }) => servers.slice(0, 2).forEach(loseLog),
+  },
+  { title: "A majority is damaged", servers: 3, layouts: [false], says: "BAD_EPOCH_FILE", cause: promise("x") },
+  { title: "A majority is damaged", servers: 3, layouts: [false], says: "ACCEPTED_EPOCH_BEHIND", cause: promise("0") },
+  {
+    title: "A majority is damaged",
+    servers: 3,
+    layouts: [false],
+    says: "LOG_WITHOUT_SNAPSHOT",
+    cause: (_, { servers }) => servers.slice(0, 2).forEach(spoil("snapshot", rmSync)),
+  },
+  {
+    title: "The directory is a backup",
     servers: 1,
     says: "is a backup",
     async cause({ dataDir, filesDir }) {
-      await execa(ZOETROPE, ["backup", "--once", dataDir, `${dataDir}.copy`]);
+      await execa(ZOETROPE, ["backup", "--once", join(dataDir, "zoo.cfg"), `${dataDir}.copy`]);
       rmSync(filesDir, { recursive: true });
       renameSync(`${dataDir}.copy/version-2`, filesDir);
     },
   },
-  "The only server is damaged": { servers: 1, says: "CORRUPT_RECORD", cause: damage, kept: ["first"] },
-  "A majority is damaged": {
+  { title: "The only server is damaged", servers: 1, says: "CORRUPT_RECORD", cause: damage, kept: ["first"] },
+  {
+    title: "A majority is damaged",
     servers: 3,
     says: "DAMAGED",
     cause: (_, { servers }) => servers.slice(0, 2).forEach(damage),
   },
-  "This server has writes that the others lack": { servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers },
-  "Take the data of the others": { servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers, kept: [] },
-  "A member is started alone": {
+  { title: "This server has writes that the others lack", servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers },
+  { title: "Take the data of the others", servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers, kept: [] },
+  {
+    title: "A member is started alone",
     servers: 3,
     says: "OTHER_ENSEMBLE",
     cause: (first) => first.configure((text) => text.replace(/^server\..*/gm, "")),
   },
-};
+];
 
-async function filled(servers: number): Promise<Ensemble> {
+async function filled(servers: number, hasLogDir: boolean): Promise<Ensemble> {
   const ensemble = await startEnsemble({
     servers,
-    ownSettings: ({ admin }) => [
+    ownSettings: ({ admin, home }) => [
+      ...(hasLogDir ? [`dataLogDir=${home}-log`] : []),
       "preAllocSize=64",
       "admin.enableServer=true",
       `admin.serverPort=${admin}`,
@@ -124,7 +161,9 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
   for (const { id, log } of ensemble.servers) writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
   let output = "";
   for (const line of /```sh\n(.*?)\n```/s.exec(SECTIONS.get(title)!)![1]!.split("\n")) {
-    const command = line.replace(/DIR(\d)/g, "$1").replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
+    const command = line
+      .replace(/DIR(\d)/g, env.LOGS === env.DATA ? "$1" : "$1/zoo.cfg")
+      .replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
     output += (await execa("bash", ["-ec", command], { env, cwd: join(first.directory, "..") })).stdout;
   }
   return output;
@@ -132,31 +171,40 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
 
 describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 }, () => {
   test("that only look work on running servers", async () => {
-    await using ensemble = await filled(3);
+    await using ensemble = await filled(3, true);
+    await expect(execa(ZOETROPE, ["compare", ensemble.server(1).dataDir, ensemble.server(2).dataDir])).rejects.toThrow(
+      "give its zoo.cfg",
+    );
     let output = "";
     for (const [title, text] of SECTIONS)
-      if (text.includes("```sh") && !(title in SITUATIONS)) output += await type(title, ensemble);
+      if (text.includes("```sh") && !SITUATIONS.some((it) => it.title === title)) output += await type(title, ensemble);
     expect(output).toMatch(/^ok.*leader_id.*leads epoch.*fsynctime.*num_total_watches.*The nodes are the same/s);
     expect(output).toContain(`pid=${ensemble.server(1).pid},`);
     expect(output).not.toMatch(/"error" ?: ?"/);
   });
 
-  test.each(Object.entries(SITUATIONS))("%s", async (title, { servers, says, cause, mend, kept }) => {
-    await using ensemble = await filled(servers);
-    const first = ensemble.server(1);
-    await ensemble.stopAll();
-    await cause(first, ensemble);
-    first.start();
-    expect(PAGE).toContain(`\`${says}\``);
-    await expect.poll(() => first.log).toContain(says);
-    await ensemble.stopAll();
-    await type(title, ensemble);
-    mend?.(first);
-    ensemble.startAll();
-    await first.serves();
-    await using zk = connect(first.address);
-    expect((await zk.getChildren("/")).toSorted()).toEqual([...(kept ?? ["first", "second", "third"]), "zookeeper"]);
-  });
+  const cases = SITUATIONS.flatMap(({ layouts = [false, true], ...it }) =>
+    layouts.map((hasLogDir) => ({ ...it, hasLogDir })),
+  );
+  test.each(cases)(
+    "$title: $says, dataLogDir $hasLogDir",
+    async ({ title, hasLogDir, servers, says, cause, mend, kept }) => {
+      await using ensemble = await filled(servers, hasLogDir);
+      const first = ensemble.server(1);
+      await ensemble.stopAll();
+      await cause(first, ensemble);
+      first.start();
+      expect(PAGE).toContain(`\`${says}\``);
+      await expect.poll(() => first.log).toContain(says);
+      await ensemble.stopAll();
+      await type(title, ensemble);
+      mend?.(first);
+      ensemble.startAll();
+      await first.serves();
+      await using zk = connect(first.address);
+      expect((await zk.getChildren("/")).toSorted()).toEqual([...(kept ?? ["first", "second", "third"]), "zookeeper"]);
+    },
+  );
 });
 
 test("the page has every alert", () => {

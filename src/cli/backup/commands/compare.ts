@@ -7,7 +7,7 @@ import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { differences } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
-import { momentOf, openDirectory, type Place, placeOf } from "./places.ts";
+import { historyOf, momentOf, openDirectory, type Place, placeOf } from "./places.ts";
 
 export const compareCommandLine = commandLine(
   "zoetrope compare",
@@ -24,7 +24,7 @@ export async function compare(
   other: string,
   options: OptionsOf<typeof compareCommandLine>,
 ): Promise<number> {
-  const places = [placeOf(one), placeOf(other)] as const;
+  const places = [sideOf(one), sideOf(other)] as const;
   await using first = openDirectory(places[0].dirs);
   await using second = openDirectory(places[1].dirs);
   const both = [first.directory, second.directory] as const;
@@ -42,6 +42,12 @@ export async function compare(
   }
   process.stdout.write(count === 0 ? "The nodes are the same.\n" : `${count} nodes differ.\n`);
   return count === 0 ? 0 : 1;
+}
+
+/** A directory without its logs would be compared at its last snapshot. */
+function sideOf(given: string): Place {
+  const place = placeOf(given);
+  return place.file === null ? historyOf(given) : place;
 }
 
 async function treeOf({ file }: Place, directory: DataDirectory, at: Zxid): Promise<Database> {

@@ -7,7 +7,7 @@ import { basename, dirname, join } from "node:path";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
-import { checkLogDirectory } from "../../../host/disk/directory-marks.ts";
+import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
 import { storageConfig } from "../../../server/config/storage-config.ts";
@@ -50,9 +50,15 @@ export function placeOf(given: string): Place {
 }
 
 /** Like `placeOf`, for commands that need snapshots and logs together. @throws Refusal, ConfigError, StartError */
-export function historyOf(given: string): Place {
+export function historyOf(given: string, { mayLackLog = false } = {}): Place {
   const place = placeOf(given);
-  checkLogDirectory(place.dirs, "If the server has a dataLogDir, give its zoo.cfg.");
+  const isDirectory = statSync(given).isDirectory() || place.file !== null;
+  // A directory may lack its log only because that is elsewhere.
+  if (mayLackLog && !isDirectory && hasLostLog(place.dirs)) return place;
+  checkLogDirectory(
+    place.dirs,
+    isDirectory ? "If the server has a dataLogDir, give its zoo.cfg." : "Is its volume mounted?",
+  );
   return place;
 }
 

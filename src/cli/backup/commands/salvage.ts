@@ -1,9 +1,12 @@
 /** `zoetrope salvage DIRECTORY...`: brings an ensemble back from its best copy, if too few servers are intact. */
+
 import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { UNFINISHED_REPAIR } from "../../../../spec/storage/recovery-setup.ts";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { loadConfig } from "../../../host/config/load-config.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
+import { hasLostLog, removeMarks } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
 import { IDENTITY_FILE } from "../../../server/persistence/identity-file.ts";
@@ -51,7 +54,7 @@ export async function salvage(
       "--apply needs the directories of all servers in one run, and their number as --servers. A run for only some of them would split the ensemble.",
     );
   for (const where of given) await prepareIfEmpty(where);
-  const places = given.map((where) => ({ where, ...historyOf(where) }));
+  const places = given.map((where) => ({ where, ...historyOf(where, { mayLackLog: true }) }));
   const single = places.find(({ file }) => file !== null);
   if (single !== undefined) throw new Refusal(`${single.where} is a single file: give its directory.`);
   if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length)
@@ -86,8 +89,12 @@ export async function salvage(
 /** Gives a new volume the empty `version-2` that a server would create. */
 async function prepareIfEmpty(where: string): Promise<void> {
   const like = statSync(where, { throwIfNoEntry: false });
+  if (like?.isFile() && !/^(log|snapshot)\./.test(basename(where))) {
+    const { dataDir, dataLogDir } = loadConfig(where).config;
+    for (const directory of [dataDir, dataLogDir]) if (directory !== where) await prepareIfEmpty(directory);
+  }
   if (!like?.isDirectory()) return;
-  const names = readdirSync(where).filter((name) => name !== "lost+found");
+  const names = readdirSync(where).filter((name) => !/^(lost\+found|zoetrope\.lock|aside-.*)$/.test(name));
   if (names.includes("version-2") || (names.length > 0 && !names.includes("myid"))) return;
   mkdirSync(join(where, "version-2"));
   await copyPermissions(like, join(where, "version-2"));
@@ -97,7 +104,8 @@ async function examine(where: string, dirs: DiskDirs): Promise<Copy> {
   await using open = openDirectory(dirs);
   const verdict = await verdictOn(open.directory, settingsOf(where, dirs));
   const reach = verdict.reach <= 0 ? "no history" : `complete up to ${formatZxid(verdict.reach)}`;
-  say(`${where}: ${reach}. ${verdict.failure?.message ?? "Nothing is damaged."}`);
+  const damage = hasLostLog(dirs) ? "Its log is lost, with all txns after that." : verdict.failure?.message;
+  say(`${where}: ${reach}. ${damage ?? "Nothing is damaged."}`);
   return { ...verdict, where, dirs, lastKnown: await lastKnownIn(open.directory, verdict.reach) };
 }
 
@@ -133,6 +141,7 @@ async function replaceHistory(dirs: DiskDirs, database: Database, first: Zxid, p
   like.mode &= 0o666;
   await beginHistoryIn(dirs, directory, database, first, like);
   await finished(setAside(directory.disk, files, prefix));
+  if (hasLostLog(dirs)) await removeMarks(dirs);
   // Servers that had lost their volumes may have chosen another id. Now all choose a new one.
   await finished(remove(directory.disk, "snap", IDENTITY_FILE));
 }
