@@ -1,4 +1,5 @@
 /** The page in a real browser. Its servers are production's and behave exactly as in Node.js. */
+
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +9,7 @@ import { execa } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { builtPage, LAB } from "../../scripts/web/build.ts";
+import { SCENES } from "../../src/web/lab/scenes.ts";
 import { LabWorld } from "../../src/web/lab/world.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
@@ -77,6 +79,17 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     expect([x >= 0, y >= 0, x + width <= 1280, y + height <= 720]).not.toContain(false);
     await chart.locator(".active[aria-label]").click();
     await page.getByRole("complementary", { name: "Details" }).getByText("learner.open").waitFor();
+    expect(errors).toEqual([]);
+  });
+
+  test.for(SCENES)("the scene $title plays to its end", { timeout: 150_000 }, async ({ title, steps }) => {
+    await page.getByRole("combobox", { name: "Scene" }).selectOption(title);
+    await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
+    await page.requestGC();
+    for (const { say } of steps.slice(1)) {
+      await page.getByRole("button", { name: "Next", exact: true }).click({ timeout: 60_000 });
+      await page.getByText(say).waitFor();
+    }
     expect(errors).toEqual([]);
   });
 

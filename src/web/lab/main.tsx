@@ -52,6 +52,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
   const { world } = session;
   const begin = (next: LabSession): void => {
     session.stop();
+    next.pace = session.pace;
     setSession(next);
     select(1);
   };

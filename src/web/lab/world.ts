@@ -4,6 +4,7 @@
  */
 
 import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { ClientWorld } from "../../client/io.ts";
 import { registerWorld } from "../../client/world-registry.ts";
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import { memberConfig } from "../../testing/ensemble-config.ts";
@@ -51,6 +52,8 @@ export class LabWorld extends SimEnsemble {
   readonly writer: Writer;
   /** The last txns that any server has logged, in order. */
   readonly #txns: Zxid[] = [];
+  /** The registry holds it only weakly. */
+  readonly #shellWorld: ClientWorld;
   readonly #release: () => void;
   /** Whether a client has received something to which the application has not reacted yet. */
   #told = false;
@@ -72,7 +75,8 @@ export class LabWorld extends SimEnsemble {
     const told = (): void => {
       this.#told = true;
     };
-    this.#release = registerWorld(hosts, this.clientWorld({ host: () => SHELL, told }));
+    this.#shellWorld = this.clientWorld({ host: () => SHELL, told });
+    this.#release = registerWorld(hosts, this.#shellWorld);
     this.writer = new Writer(this, this.clientWorld({ host: () => WRITER, told }));
     this.logs = this.servers.map((server) => new LogWatch(server, (zxid) => this.#logged(zxid)));
     for (const server of this.servers) server.start();
