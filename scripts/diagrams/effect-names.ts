@@ -10,7 +10,9 @@ export function effectNames(action: unknown): string[] {
   const { params = {} } = action as { params?: object | Computed };
   const values = typeof params === "function" ? params({ context: anything(), event: anything() }) : params;
   // A constant, such as a packet's name, distinguishes several effects of the same type.
-  const constants = Object.values(values).filter((value) => typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value));
+  const constants = Object.values(values).filter(
+    (value) => value === -1 || (typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value)),
+  );
   return [[type, ...constants].join(" ")];
 }
 

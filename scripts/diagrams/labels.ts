@@ -4,7 +4,7 @@ import { BOX_HEIGHT, NAME_PADDING, ROW_HEIGHT } from "../../src/web/viewer/pictu
 import type { DrawnChart, DrawnEdge, DrawnState, DrawnTransition } from "./chart-model.ts";
 import type { Content } from "./content.ts";
 import { stateAt } from "./figures.ts";
-import { BROADCAST } from "./messages.ts";
+import { BROADCAST, SPELLED_OUT, SYNCHRONIZATION } from "./messages.ts";
 import { type Line, NBSP, type Span, widthOf, wrap } from "./text.ts";
 
 /** Only the events, or also their guards and what they send and write. */
@@ -26,20 +26,21 @@ function actionsOf(effects: readonly string[]): Span[] {
   const seen = effects.filter((it) =>
     /\.(send|tell|write|log|truncate|take|announceEpoch|synchronize)\b|^vote\./.test(it),
   );
-  const text = seen.map((it) => unbroken(it.replace("packet.send", "send"))).join(", ");
+  const text = seen.map((it) => SPELLED_OUT[it] ?? unbroken(it.replace("packet.send", "send"))).join(", ");
   return text === "" ? [] : [{ style: "effect", text: `/${NBSP}${text}` }];
 }
 
 /** The name of a state. For one without children, also what it does in Zab's broadcast, and with "actions" on entry. */
 export function textOf({ title, children, entry, hot }: DrawnState, wording: Wording): Content {
   const onEntry = wording === "actions" ? actionsOf(entry) : [];
-  const reactions = Object.entries(BROADCAST).flatMap(([handler, text]) =>
-    hot
-      .filter((it) => it.handler === handler)
-      .map(({ trigger, source }): Span[] => [
-        { style: "event", text: trigger, source },
-        { style: "effect", text },
-      ]),
+  const reactions = Object.entries(title === "receivingHistory" ? SYNCHRONIZATION : BROADCAST).flatMap(
+    ([handler, text]) =>
+      hot
+        .filter((it) => it.handler === handler)
+        .map(({ trigger, source }): Span[] => [
+          { style: "event", text: trigger, source },
+          { style: "effect", text },
+        ]),
   );
   const rows: Span[][] =
     onEntry.length === 0 ? reactions : [[{ style: "note", text: "entry" }, ...onEntry], ...reactions];
@@ -72,7 +73,7 @@ export function labelOf(chart: DrawnChart, edge: DrawnEdge, maxWidth: number, wo
   const separated = [...items.values()].flatMap(({ spans, sources }, index) => {
     const inner: Span = { style: "guard", text: `[in${NBSP}${[...sources].map(nameOf).join(` or${NBSP}`)}]` };
     const all = [...sources].some((it) => isWithin(edge.from, it)) ? spans : spans.toSpliced(1, 0, inner);
-    return index === items.size - 1 ? all : all.with(-1, { ...all.at(-1)!, text: `${all.at(-1)!.text},` });
+    return index === items.size - 1 ? all : all.with(-1, { ...all.at(-1)!, text: `${all.at(-1)!.text};` });
   });
   const lines = wrap(separated, maxWidth);
   return contentOf(lines, 3, lines.length * ROW_HEIGHT + 2);

@@ -13,6 +13,7 @@ const packets = (...names: readonly string[]) =>
 export const MESSAGES: readonly Message[] = [
   ...between("follower", "learner-handler", {
     ...packets("FOLLOWERINFO", "ACKEPOCH", "ACK"),
+    "packet.send ACKEPOCH -1": ["ACKEPOCH"],
     "learner.appended": ["ACK"],
     "learner.ping": ["PING"],
     "leader.disconnect": ["LINK_CLOSED"],
@@ -55,4 +56,17 @@ export const BROADCAST: Readonly<Record<string, string>> = {
   "learner.inform": "/ append it to the log, apply it",
   "learner.appended": "[this server votes] / send ACK for each durable proposal",
   "learner.commit": "[it names the oldest uncommitted proposal] / apply it",
+};
+
+/** The same for a synchronization, in which all states after the plan take these packets. */
+export const SYNCHRONIZATION: Readonly<Record<string, string>> = {
+  "history.proposal": "/ add it to the history",
+  "history.commit": "/ mark it as committed",
+};
+
+/** Effects whose names say too little for a reader of the pictures. */
+export const SPELLED_OUT: Readonly<Record<string, string>> = {
+  "packet.send ACKEPOCH -1": "send ACKEPOCH(-1), which is no promise",
+  "history.send": "send DIFF, TRUNC or SNAP, and the missing txns",
+  "learners.announceEpoch": "announce the quorum's highest accepted epoch + 1",
 };
