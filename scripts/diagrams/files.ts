@@ -43,7 +43,11 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
   const views: View[] = [];
   for (const view of VIEWS) {
     const { name, title, chart, role } = view;
-    const placed = await placeView(figureOfView(view, true), role);
+    const placed = await placeView(
+      figureOfView(view, true),
+      role,
+      MESSAGES.some(([from]) => from === name),
+    );
     const drawn = placed.map((each) => atlasLayout(each, described[charts.indexOf(chart)] as Chart));
     views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
     layouts.set(name, placed);

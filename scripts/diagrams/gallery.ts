@@ -8,7 +8,7 @@ export function gallery(): string {
   const introduction = `# The charts
 
 \`npm run diagrams\` draws these from the charts in [spec](../../spec/README.md), which the servers and the client run. An overview shows
-states and the transitions between them as \`event [guard] / action\`, with the actions that send or write.
+states and the transitions between them as \`event [guard] / action\`, with the actions that send or write. It leaves out most events that change no state.
 Events are blue if they come from the network, purple from the disk, and red from a
 clock. A stacked box has states inside that are not shown. Dashed boxes are active together. An arrow that begins at the border of a box
 holds in all of its states, unless its label says \`[in …]\`.

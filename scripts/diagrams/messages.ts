@@ -68,5 +68,5 @@ export const SYNCHRONIZATION: Readonly<Record<string, string>> = {
 export const SPELLED_OUT: Readonly<Record<string, string>> = {
   "packet.send ACKEPOCH -1": "send ACKEPOCH(-1), which is no promise",
   "history.send": "send DIFF, TRUNC or SNAP, and the missing txns",
-  "learners.announceEpoch": "announce the quorum's highest accepted epoch + 1",
+  "learners.announceEpoch": "announce an epoch above all that the quorum has accepted",
 };

@@ -53,11 +53,12 @@ const SPACING = {
 /**
  * The overview, which has all states and may be longer than a screen. Then, for the viewer, each way to close boxes.
  * @param role path of the state that stays open; "" if there is none
+ * @param standsBeside whether the viewer also shows it beside other charts
  */
-export async function placeView(whole: DrawnChart, role: string): Promise<Placed[]> {
+export async function placeView(whole: DrawnChart, role: string, standsBeside: boolean): Promise<Placed[]> {
   const overview = await placeLegibly(whole, whole, FULL);
   const layouts = [overview];
-  const isWide = role !== "" || overview.width > 4 * overview.height;
+  const isWide = standsBeside || role !== "" || overview.width > 4 * overview.height;
   // States stay near their places when a box is closed.
   const alike = overview.height > overview.width / 2 ? FULL.slice(1) : FULL;
   for (const closed of waysToClose(stateAt(whole.root, role))) {

@@ -93,7 +93,8 @@ function Help({ view }: { readonly view: View }) {
       <p>
         Events are blue if they come from the network, purple from the disk, and red from a clock. [Guards] are brown. A
         stacked box has states inside; dashed boxes are active together. An arrow that begins at the border of a box
-        begins in one or all of its states. Events that change no state are listed in the details.
+        holds in all of its states, unless its label says [in …]. Most events that change no state are listed in the
+        details.
       </p>
       <p>
         Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow or state, Enter
