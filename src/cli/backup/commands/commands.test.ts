@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { Storage } from "../../../server/persistence/storage.ts";
 import { backupCommand, compareCommand, cutCommand, inspectCommand, restoreCommand } from "./commands.ts";
 
 /** Written by Apache ZooKeeper 3.8.0. */
@@ -123,7 +124,13 @@ test("cut does not call the end of a log damaged that a running server is writin
   const partly = Buffer.from(whole);
   partly.fill(0, whole.indexOf("/ttl"), whole.indexOf("/ttl") + 4);
   writeFileSync(log, partly);
-  setTimeout(() => writeFileSync(log, whole), 100);
+  // The write is completed between the command's two looks.
+  const { recover } = Storage.prototype;
+  const looks = vi.spyOn(Storage.prototype, "recover").mockImplementation(function (this: Storage) {
+    if (looks.mock.calls.length === 2) writeFileSync(log, whole);
+    recover.call(this);
+  });
+  onTestFinished(() => looks.mockRestore());
   expect(await run("cut", "@server")).toMatch(/^A server is writing to @server: .*\nexit code 0$/);
 });
 
