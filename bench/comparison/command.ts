@@ -76,7 +76,7 @@ export async function recordRevision({ revision, reason, minutes, dataDir }: Rec
   if (![speed.operationsPerSecond, speed.p99Micros, ...measured.map(({ error }) => error)].every(Number.isFinite))
     throw new UsageError(`${revision} could not be measured, and is not recorded. --minutes gives it more time.`);
   const changes = measured.map(({ name, change, error }) => ({ name, change: rounded(change), error: rounded(error) }));
-  const names = worseFigures(changes, earlier);
+  const names = worseFigures(measured, earlier);
   if (names.length > 0 && reason === "") {
     say(`Not recorded, because these cost more: ${names.join("; ")}. If that is intended, say why with --reason.`);
     return 1;
