@@ -171,6 +171,14 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await details().waitFor({ state: "detached" });
   });
 
+  test("a search opens the box that hides its state", async () => {
+    await page.goto(INDEX);
+    await button("Close following.synchronization").click();
+    await page.getByLabel("Search").fill("awaitingUpToDate");
+    await page.keyboard.press("Enter");
+    await expect.poll(() => labels(".selected")).toEqual(["following.synchronization.awaitingUpToDate"]);
+  });
+
   test("events lead from an election to serving, back a step, and into another role", async () => {
     await page.goto(INDEX);
     await button("looking").click();
