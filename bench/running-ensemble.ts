@@ -90,8 +90,14 @@ async function measureOnce(scenario: LoadScenario, root: string, { connectString
   const { name, work, sessions, outstanding, ratePerSecond } = scenario;
   const outcome = await runLoad({
     kind: "load",
-    ...{ hosts: servers.map(({ host }) => host), ports: servers.map(({ port }) => port), pids: [] },
-    ...{ sessions, outstanding, ratePerSecond, warmUpMs: WARM_UP_MS, windowMs: seconds * 1000 },
+    hosts: servers.map(({ host }) => host),
+    ports: servers.map(({ port }) => port),
+    pids: [],
+    sessions,
+    outstanding,
+    ratePerSecond,
+    warmUpMs: WARM_UP_MS,
+    windowMs: seconds * 1000,
     work: { ...work, root: chroot + root },
   });
   if (outcome.errors > 0)

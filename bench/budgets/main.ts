@@ -141,7 +141,8 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   const sampling = setInterval(() => {
     most = Math.max(most, residentOf(pids));
   }, SAMPLE_MS);
-  const [electionPort, quorumPort] = [asked.ports.election, leader.ports.quorum];
+  const electionPort = asked.ports.election;
+  const quorumPort = leader.ports.quorum;
   const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
   const startedMs = performance.now();
   const place = { clientPort: asked.clientPort, electionPort, quorumPort, observerPid, adminPort, metricsPort };

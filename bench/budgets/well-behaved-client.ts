@@ -67,7 +67,8 @@ export class WellBehavedClient {
 
   /** Returns the measurements since the last call. */
   takeWaits(): Waits {
-    const [waitsMs, workMs] = [sorted(this.#waitsMs), sorted(this.#workMs)];
+    const waitsMs = sorted(this.#waitsMs);
+    const workMs = sorted(this.#workMs);
     this.#waitsMs = [];
     this.#workMs = [];
     const longAgo = performance.now() - 1000;

@@ -12,7 +12,8 @@ export function driftsOf(changes: readonly Named[], recorded: Recorded): Drift[]
   return changes.map(({ name, change, error }) => {
     let since: Estimate = { change, error };
     let largest = { ...since, best: recorded.at(-1)?.revision ?? "" };
-    let [isUnexplained, isAccepted] = [false, false];
+    let isUnexplained = false;
+    let isAccepted = false;
     for (const commit of recorded.toReversed()) {
       if (since.change > largest.change) largest = { ...since, best: commit.revision };
       isUnexplained ||= !isAccepted && commit !== recorded.at(-1) && hasCrept(since);

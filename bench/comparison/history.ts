@@ -30,7 +30,8 @@ export function recall(file: string): HistoryEntry[] {
 export function trend(entries: readonly HistoryEntry[]): string {
   const against = entries.at(-1)?.against;
   const own = entries.filter((entry) => entry.against === against).slice(-SHOWN);
-  const [first, last] = [own[0], own.at(-1)];
+  const first = own[0];
+  const last = own.at(-1);
   if (first === undefined || last === undefined) return "Nothing was compared here yet: npm run bench does.";
   const names = [...new Set(own.flatMap(({ changes }) => Object.keys(changes)))];
   const rows = names.map((name) => {

@@ -48,7 +48,8 @@ export async function lookAtLightLoad(sides: Sides, options: LookOptions): Promi
 async function sample(pair: readonly Ensemble[], scale: number, { isDecided, goesOn }: LookOptions) {
   const samples: (readonly [now: number, before: number])[] = [];
   for (;;) {
-    const [from, fromMs] = [pair.map(({ pids }) => totalCpuSeconds(pids)), performance.now()];
+    const from = pair.map(({ pids }) => totalCpuSeconds(pids));
+    const fromMs = performance.now();
     await sleep(SAMPLE_MS);
     const seconds = (performance.now() - fromMs) / 1000;
     const cost = (side: number) => ((totalCpuSeconds(pair[side]!.pids) - from[side]!) / seconds) * scale;

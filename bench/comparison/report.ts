@@ -48,7 +48,9 @@ export function conclusionOf(
   drifts: readonly Drift[],
 ): { readonly exitCode: 0 | 1 | 2; readonly text: string } {
   const named = (wanted: Change["verdict"]): readonly Change[] => changes.filter(({ verdict }) => verdict === wanted);
-  const [slower, faster, undecided] = [named("slower"), named("faster"), named("undecided")];
+  const slower = named("slower");
+  const faster = named("faster");
+  const undecided = named("undecided");
   const sentence =
     (what: string) =>
     (change: Change): string =>

@@ -7,7 +7,8 @@ import { estimate, runAll } from "../run.ts";
 import { chosen } from "../scenarios.ts";
 import type { System } from "../systems/system.ts";
 
-const [SATURATED, PACED] = ["3-60x50-r90", "3-open-r90"];
+const SATURATED = "3-60x50-r90";
+const PACED = "3-open-r90";
 
 export const SPEED_LOAD =
   "3 servers, 90 % reads, 1 KB values. Throughput: 60 sessions with 50 outstanding each. Latency: 20,000 requests a second, counted from when each was due.";

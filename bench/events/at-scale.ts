@@ -130,7 +130,8 @@ function held(context: EventContext, name: string, shape: { sessions: number; pa
   return withEnsemble(context, { servers: 1 }, async (ensemble): Promise<Figure[]> => {
     await warm(ensemble, smallWork(100), 2500);
     const { pid } = ensemble.server(1);
-    const [bytesBefore, cpuBefore] = [residentBytes(pid), cpuSeconds(pid)];
+    const bytesBefore = residentBytes(pid);
+    const cpuBefore = cpuSeconds(pid);
     const watches = shape.sessions * shape.paths;
     const figures: Figure[] = [];
     const closes = () =>

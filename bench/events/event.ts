@@ -66,7 +66,8 @@ export interface Burst {
 
 export function burst(ensemble: Ensemble, { work, sessions, outstanding, ...rest }: Burst): Promise<LoadOutcome> {
   const { windowMs, warmUpMs = 0, ratePerSecond = null, on = ensemble.servers, during = async () => {} } = rest;
-  const [ports, pids] = [on.map(({ clientPort }) => clientPort), on.map(({ pid }) => pid)];
+  const ports = on.map(({ clientPort }) => clientPort);
+  const pids = on.map(({ pid }) => pid);
   return runLoad(
     { kind: "load", ports, pids, work, sessions, outstanding, windowMs, warmUpMs, ratePerSecond },
     { opens: () => watchStalls(ensemble), during },

@@ -44,7 +44,8 @@ function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
 function figureRatio(scenario: string, figure: string): Ask {
   return (all, ours, theirs) => {
     const measured = eventsOf(all, scenario);
-    const [own, other] = [figureOf(measured, ours, figure), figureOf(measured, theirs, figure)];
+    const own = figureOf(measured, ours, figure);
+    const other = figureOf(measured, theirs, figure);
     const both = figures(own, other);
     return both && { ...both, sides: [own!, other!].map(({ value, unit }) => inUnit(value, unit)) };
   };

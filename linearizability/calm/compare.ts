@@ -46,7 +46,8 @@ export async function compare(
   mkdirSync(plan.directory, { recursive: true });
   say(`folder: ${relative(process.cwd(), plan.directory)}`);
   const rows = [[`Zoetrope : Apache ${apacheVersion ?? ""}`, ...Object.keys(COLUMNS)]];
-  const [found, invalid]: [string[], string[]] = [[], []];
+  const found: string[] = [];
+  const invalid: string[] = [];
   for (const scenario of plan.scenarios) {
     const { name, about } = scenario;
     say(`${name}: ${about}, for ${plan.seconds} s`);

@@ -35,7 +35,8 @@ export async function measure(cluster: Testbed, scenario: Scenario, seed: number
   const leader = await cluster.leader();
   const followers = cluster.voters.filter((server) => server !== leader);
   const users = () => [leader, ...followers].map((home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000));
-  const [readers, writers] = [users(), users()];
+  const readers = users();
+  const writers = users();
   const all = [...readers, ...writers];
   await Promise.all(all.map(({ zk }, at) => zk.create(`/lock${at}`, "", { ephemeral: true })));
 

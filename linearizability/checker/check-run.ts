@@ -52,7 +52,8 @@ export function checkRun({ folder, historyFile, manifest }: RunFolder, options: 
   if (manifest.root !== undefined && logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))) {
     const summary =
       "No log from --data-dirs has the beginning of this run. Name the folders with dataLogDir, or judge with --black-box.";
-    [broken, logs] = [{ reason: "files missing", summary }, null];
+    broken = { reason: "files missing", summary };
+    logs = null;
   }
   const read = performance.now() - started;
   progress(

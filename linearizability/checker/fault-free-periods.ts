@@ -43,7 +43,8 @@ export function outagesOf({ operations, endedAt }: History): { readonly from: nu
   const outages: { from: number; to: number }[] = [];
   let next = 0;
   for (let i = 1; i < answers.length; i++) {
-    const [from, to] = [answers[i - 1]!, answers[i]!];
+    const from = answers[i - 1]!;
+    const to = answers[i]!;
     if (to - from < OUTAGE_US) continue;
     while (next < count && asked[next]! <= from) next++;
     if (next < count && asked[next]! < to - OUTAGE_US) outages.push({ from, to });

@@ -105,7 +105,8 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     vacuous(`${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ${offeredPerSecond} are needed.`);
   }
   if (figures.determinateShare < determinateShare) {
-    const [share, floor] = [percent(figures.determinateShare), percent(determinateShare)];
+    const share = percent(figures.determinateShare);
+    const floor = percent(determinateShare);
     vacuous(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
   }
   for (const { fault, ms } of recoveredShare > 0 ? figures.recoveriesMs : []) {

@@ -19,7 +19,8 @@ export function measureSpeed(print: (line: string) => void): number {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-speed-"));
   try {
     print("making a legal run of 1,000,000 operations, and one of 50,000 over 250 znodes …");
-    const [a, b] = [join(folder, "a"), join(folder, "b")];
+    const a = join(folder, "a");
+    const b = join(folder, "b");
     const made = execaSync(process.execPath, ["--max-old-space-size=6000", MAKER, a, b], {
       stdio: "inherit",
       reject: false,

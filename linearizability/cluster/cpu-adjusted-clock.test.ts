@@ -14,7 +14,8 @@ test("the clock runs while processes sleep, but not while they wait for a proces
   const starved = start("8", "while :; do :; done");
   start("0", "while :; do :; done");
   await wait(300);
-  const [own, theirs] = [new CpuAdjustedClock(() => [sleeping]), new CpuAdjustedClock(() => [starved])];
+  const own = new CpuAdjustedClock(() => [sleeping]);
+  const theirs = new CpuAdjustedClock(() => [starved]);
   for (const time of [own, theirs]) time.nowMs();
   await wait(500);
   // The kernel adds a wait when it ends, which may take more than one interval if other processes are busy too.

@@ -50,7 +50,8 @@ export class Roles<Server extends Askable> {
   }
 
   set(server: Server, role: Role, anyEpoch: number): void {
-    const [known, epoch] = [this.#known.get(server), role === "leading" ? anyEpoch : null];
+    const known = this.#known.get(server);
+    const epoch = role === "leading" ? anyEpoch : null;
     // A new epoch is recorded even if the same server leads again.
     if (known?.role === role && (epoch ?? 0) <= (known.epoch ?? 0)) return;
     this.#known.set(server, { role, epoch });

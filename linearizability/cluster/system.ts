@@ -107,7 +107,8 @@ function inContainer(image: string, line: string): Launcher {
     ? ["--cgroups=disabled", "--user=0", ...limits]
     : [`--user=${process.getuid!()}`];
   return (file) => {
-    const [name, folder] = [`zoetrope-test-${randomUUID()}`, dirname(file)];
+    const name = `zoetrope-test-${randomUUID()}`;
+    const folder = dirname(file);
     const options = [
       "--rm",
       `--name=${name}`,

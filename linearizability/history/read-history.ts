@@ -22,7 +22,8 @@ export function readHistoryFile(file: string): History {
   const [first = ""] = readLines(file);
   if (!/^\s*\{.*"kind"/.test(first))
     throw new FileFormatError(file, 1, "", `${NO_HEADER}${/:invoke\b|jepsen|^\s*[[(;]/.test(first) ? OF_JEPSEN : ""}`);
-  let [number, answeredAt] = [0, 0];
+  let number = 0;
+  let answeredAt = 0;
   for (const text of readLines(file, { dropTorn: true })) {
     const line = ++number === 1 ? decodeJson(Header, text, file, number) : decodeJson(Line, text, file, number);
     // A request is stamped a moment before its line is written.

@@ -39,7 +39,8 @@ const resize: Nemesis = {
   strike: async (context, holdMs) => {
     const { cluster, random } = context;
     const shuffled = random.shuffled(cluster.servers);
-    const [staying, leaving] = [shuffled.slice(0, cluster.quorum), shuffled.slice(cluster.quorum)];
+    const staying = shuffled.slice(0, cluster.quorum);
+    const leaving = shuffled.slice(cluster.quorum);
     await context.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
       inject: async () => {
         await restartWith(context, staying, ids(staying));

@@ -125,10 +125,8 @@ export class Judge implements Observer {
     const { currentEpoch, acceptedEpoch, snapshotZxid, txns } = stored;
     let last = this.lastTxn(snapshotZxid);
     for (const { zxid, entry } of txns) {
-      const [isKnown, follows] = [
-        this.#entries.get(zxid)?.equals(entry) ?? this.#past === LEADING,
-        this.lastTxn(zxid - 1) === last,
-      ];
+      const isKnown = this.#entries.get(zxid)?.equals(entry) ?? this.#past === LEADING;
+      const follows = this.lastTxn(zxid - 1) === last;
       this.require(
         "Integrity",
         isKnown,

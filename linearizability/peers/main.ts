@@ -84,13 +84,18 @@ async function search(
   let tour = new Tour(random);
   const findings: Finding[] = [];
   const counts = new Map<string, number>();
-  let [tours, paths, spentMs] = [1, 0, 0];
+  let tours = 1;
+  let paths = 0;
+  let spentMs = 0;
   const totals = () =>
     `Tour ${tours}: ${tour.size - tour.left} of ${tour.size} steps are taken, in ${paths} paths and ${Math.round(spentMs / 1000)} s.`;
   console.log(`${system.name}: npm run check:zab -- ${quoted(...system.args, "--seed", String(seed))}`);
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   while (seconds === undefined ? tour.left > 0 : spentMs < seconds * 1000) {
-    if (tour.left === 0) [tour, tours] = [new Tour(random), tours + 1];
+    if (tour.left === 0) {
+      tour = new Tour(random);
+      tours = tours + 1;
+    }
     const startMs = performance.now();
     const played = await run(tour.path(TARGETS_OF_A_PATH));
     spentMs += performance.now() - startMs;

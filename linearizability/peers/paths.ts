@@ -69,7 +69,8 @@ export function after(from: Position, step: Step): Position | null {
     return step === "peer-leads" ? { ...from, leader: "peer" } : from.isBehind ? null : { ...START, leader: "server" };
   }
   if (leader === null) return null;
-  const [isEstablished, isStreaming] = [decisions === DECISIONS.length, chart.matches("streaming")];
+  const isEstablished = decisions === DECISIONS.length;
+  const isStreaming = chart.matches("streaming");
   const receives = !chart.hasTag("handshake");
   // What the server is left with if the link ends here.
   const left = {

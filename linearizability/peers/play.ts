@@ -86,13 +86,11 @@ class Player {
     this.#peers = [STRAGGLER, ...REGULARS].map(
       (id) =>
         new SimServer({
-          ...{
-            name: String(id),
-            clock: this.#clock,
-            network: this.#network,
-            random: new Random(id),
-            diskDelayMs: () => 0.1,
-          },
+          name: String(id),
+          clock: this.#clock,
+          network: this.#network,
+          random: new Random(id),
+          diskDelayMs: () => 0.1,
           config: withMyId(
             parseConfig(`${configOf(id, ports, "/data")}commitLogCount=${1.5 * MANY}`, "zoo.cfg"),
             String(id),
@@ -110,7 +108,8 @@ class Player {
   }
 
   async play(steps: Iterable<Step>): Promise<Played> {
-    const [server, judge] = [this.#server, this.#judge];
+    const server = this.#server;
+    const judge = this.#judge;
     const path: Step[] = [];
     mkdirSync(server.filesDir);
     const watcher = watch(server.filesDir, (_, name) => name === "currentEpoch" && judge.files());
@@ -153,7 +152,8 @@ class Player {
   }
 
   async #take(step: Step): Promise<void> {
-    const [from, to] = [this.#position, after(this.#position, step)!];
+    const from = this.#position;
+    const to = after(this.#position, step)!;
     this.#judge.story.push(`${step}: ${STEPS[step]}`);
     await this.#perform(step, from, to);
     this.#position = to;

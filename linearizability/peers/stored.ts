@@ -29,7 +29,8 @@ export function readStored(folder: string): Stored {
   };
   const list = () => (existsSync(folder) ? readdirSync(folder) : []).map((name) => ({ name, size: 1 }));
   const epoch = (name: string) => Number.parseInt(String(read(name)), 10) || 0;
-  const [currentEpoch, acceptedEpoch] = [epoch("currentEpoch"), epoch("acceptedEpoch")];
+  const currentEpoch = epoch("currentEpoch");
+  const acceptedEpoch = epoch("acceptedEpoch");
   const logs = list().filter(({ name }) => name.startsWith("log."));
   const log = logOfFiles(
     0,

@@ -72,7 +72,8 @@ export class Switchboard implements Sockets {
       config,
       vote: { electionEpoch },
     } = this.ballot!;
-    [this.ballot, this.#answeredRound] = [null, electionEpoch];
+    this.ballot = null;
+    this.#answeredRound = electionEpoch;
     for (const [id, state] of states)
       this.#electors
         .get(id)!
@@ -85,7 +86,8 @@ export class Switchboard implements Sockets {
   serverEnded(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#electors.clear();
-    [this.ballot, this.#answeredRound] = [null, 0];
+    this.ballot = null;
+    this.#answeredRound = 0;
   }
 
   listen(address: string, _host: string, accept: Accept): boolean {

@@ -140,7 +140,9 @@ const statOf = (path: string): Aspect[] => [`content ${path}`, `children ${path}
 
 /** What the effect and the answer of an operation depend on, apart from the data that it reads. */
 function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[] {
-  const [op, path, hasFailed] = [operations.op[i]!, operations.path[i]!, operations.outcome[i] === Outcome.fail];
+  const op = operations.op[i]!;
+  const path = operations.path[i]!;
+  const hasFailed = operations.outcome[i] === Outcome.fail;
   if (isRead(op)) return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
   return partsOf(operations, i).flatMap(({ op: name, args, created = args.path }): Aspect[] => {
     if (name === "create") {
@@ -203,7 +205,8 @@ function linesOf(
   { isWhole, watches, isLeftOut }: Detail,
 ): { readonly line: number }[] {
   const { id, proc, session, sessions, conn, server, outcome, err, data, created } = operations;
-  const [op, path] = [operations.op[i]!, operations.path[i]!];
+  const op = operations.op[i]!;
+  const path = operations.path[i]!;
   const { results, children, acl, watches: kind } = operations.extra[i]!;
   const isLost = outcome[i] === Outcome.info;
   // Without its xid, a lost write says nothing of those before it on its connection.

@@ -236,7 +236,9 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
   });
   const events = sampleOf(data.events.filter(([, us]) => us >= from && us <= to));
   const dots = events.map(([lane, us, cause, name]) => {
-    const [x, y, box] = [xOf(view, us), tops[lane]! + 3, boxes.get(data.ops[cause]!)];
+    const x = xOf(view, us);
+    const y = tops[lane]! + 3;
+    const box = boxes.get(data.ops[cause]!);
     return (
       <g>
         {box && (

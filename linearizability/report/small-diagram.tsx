@@ -118,7 +118,9 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
         </g>
       ))}
       {events.map(({ lane, at, name, isCulprit, cause }) => {
-        const [x, y, writer] = [xs[lane]! + PADDING + 6, ys[rows.indexOf(at)]!, bars[cause]];
+        const x = xs[lane]! + PADDING + 6;
+        const y = ys[rows.indexOf(at)]!;
+        const writer = bars[cause];
         const start = writer && {
           x1: xs[writer.lane]! + PADDING + (writer.lane > lane ? 0 : writer.width),
           y1: ys[writer.from]! + 40,

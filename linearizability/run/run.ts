@@ -103,7 +103,12 @@ export async function run(options: RunOptions): Promise<RunResult> {
     writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, given, settings, workloads));
     findings = await runPhases({
       ...plan,
-      ...{ cluster, recorder, workloads, missingRequests, signal, say },
+      cluster,
+      recorder,
+      workloads,
+      missingRequests,
+      signal,
+      say,
       // A given ensemble gets no further clients when it is slow.
       leastPerSecond: given ? 0 : LEAST_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
@@ -139,7 +144,12 @@ function open(
   };
   if (system.kind === "given") return GivenEnsemble.attach(system, { seed, directory, events, say });
   return Cluster.start({
-    ...{ system, servers, seed, directory, settings, events },
+    system,
+    servers,
+    seed,
+    directory,
+    settings,
+    events,
     facilities: nemeses.flatMap(({ needs }) => needs ?? []),
     prepare: (testbed) => {
       for (const nemesis of nemeses) nemesis.prepare?.(testbed, random);

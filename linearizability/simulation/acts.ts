@@ -82,7 +82,8 @@ async function lasting({ sleep, holdMs }: Scene, lifts: readonly Lift[]): Promis
 
 /** The routes over which a server learns or leads; sometimes only some of them, or those of its elections too. */
 function linksOf({ cluster, server: { id }, random }: Scene): Route[] {
-  const [share, withElections] = [random.pick([1, 1, 0.5]), random.chance(0.3)];
+  const share = random.pick([1, 1, 0.5]);
+  const withElections = random.chance(0.3);
   return cluster.network.peerLinks.filter(
     ({ from, to, kind }) => (from === id || to === id) && (kind === "quorum" || withElections) && random.chance(share),
   );

@@ -15,8 +15,15 @@ const FAULT_MS = 30_000;
 async function simulated(scenario: Scenario, seed: number, ...settings: string[]): Promise<Measurement> {
   const time = new VirtualTime();
   const cluster = new SimulatedCluster({
-    ...{ seed, time, recorder: new Recorder(time), voters: seed % 2 === 1 ? 3 : 5, observers: 0 },
-    ...{ prefersSnapshots: false, sliceBytes: null, networkMs: 1, diskMs: 2 },
+    seed,
+    time,
+    recorder: new Recorder(time),
+    voters: seed % 2 === 1 ? 3 : 5,
+    observers: 0,
+    prefersSnapshots: false,
+    sliceBytes: null,
+    networkMs: 1,
+    diskMs: 2,
     settings: [...Object.entries(USUAL_LIMITS).map((pair) => pair.join("=")), "preAllocSize=64", ...settings],
     logged: process.env["CALM_LOG"]
       ? (line) => process.stderr.write(`${Math.round(time.nowMs())} ${line}\n`)

@@ -135,7 +135,14 @@ export function scheduleOf(
   const tickTimeMs = name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
   const lowered = random.pick([0, 0.15, 0.6]);
   const schedule: Schedule = {
-    ...{ seed, voters, observers, mix, workloads, acts, tickTimeMs, steps: [] },
+    seed,
+    voters,
+    observers,
+    mix,
+    workloads,
+    acts,
+    tickTimeMs,
+    steps: [],
     longestMs: random.pick(theme.longestMs),
     beginsCold: !isQuiet && workloads.length === 0 && random.chance(0.08),
     lasting:
@@ -200,7 +207,9 @@ function stepsOf({ acts, longestMs, networkMs, diskMs, workloads }: Schedule, co
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
         ...(DELAYS.includes(act) &&
           random.chance(0.5) && { endsAt: random.pick([...Object.keys(CUES), "the end of a session"]) }),
-        ...{ act, client, seed: random.below(2 ** 31) },
+        act,
+        client,
+        seed: random.below(2 ** 31),
         server: random.weighted({
           "the leader": 1,
           "the last to act": pace === "turns" ? 5 : pace === "phase" ? 15 : 0,

@@ -75,7 +75,9 @@ async function search(options: Options): Promise<number> {
   console.log(`Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`);
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   await campaign.run({
-    ...{ from, threads, focus },
+    from,
+    threads,
+    focus,
     goesOn: (begun) =>
       (keepGoing || failing.length === 0) && (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {

@@ -21,7 +21,11 @@ export type Mix = (typeof MIXES)[number];
 
 const LOGINS = ["ann:1", "ann:2", "bob:a:b", "super:guess", "eve"];
 const HOLDERS = [
-  ...["world:anyone", "world:anyone", "world:anyone", "auth:", ...LOGINS.map((login) => `digest:${digestOf(login)}`)],
+  "world:anyone",
+  "world:anyone",
+  "world:anyone",
+  "auth:",
+  ...LOGINS.map((login) => `digest:${digestOf(login)}`),
   ...[
     "127.0.0.1",
     "127.0.0.2",
@@ -87,13 +91,19 @@ const KINDS = {
     const paths = () => draw.some(2, () => draw.watched());
     return {
       type: draw.random.pick([OpCode.setWatches, OpCode.setWatches2]),
-      ...{ relativeZxid: draw.zxid(), dataWatches: paths(), existWatches: paths(), childWatches: paths() },
-      ...{ persistentWatches: paths(), persistentRecursiveWatches: paths() },
+      relativeZxid: draw.zxid(),
+      dataWatches: paths(),
+      existWatches: paths(),
+      childWatches: paths(),
+      persistentWatches: paths(),
+      persistentRecursiveWatches: paths(),
     };
   },
   auth: ({ random }) => [
     {
-      ...{ type: OpCode.auth, kind: 0, scheme: random.weighted({ digest: 20, ip: 1, none: 0.3 }) },
+      type: OpCode.auth,
+      kind: 0,
+      scheme: random.weighted({ digest: 20, ip: 1, none: 0.3 }),
       auth: Buffer.from(random.chance(0.02) ? SUPER_LOGIN : random.pick(LOGINS)),
     },
     ...(random.chance(0.6) ? [{ type: OpCode.whoAmI }] : []),
@@ -169,7 +179,10 @@ export class RequestSource {
   next(random: Random): Request[] {
     this.random = random;
     const { latest } = this.#ledger;
-    if (latest !== this.#base) [this.#base, this.#tree] = [latest, latest.tree];
+    if (latest !== this.#base) {
+      this.#base = latest;
+      this.#tree = latest.tree;
+    }
     const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
     return requests.length > 0 ? requests : this.next(random);
   }
@@ -299,7 +312,8 @@ export class RequestSource {
     const { random } = this;
     const top = `${QUOTAS}/${random.pick(this.#names.filter((name) => name !== "zookeeper"))}`;
     const paths = [top, `${top}/zookeeper_limits`, `${top}/zookeeper_stats`];
-    const [count, bytes] = [random.pick([-1, random.int(0, 6)]), random.pick([-1, random.int(0, 60)])];
+    const count = random.pick([-1, random.int(0, 6)]);
+    const bytes = random.pick([-1, random.int(0, 60)]);
     const limits = Buffer.from(`count=1,bytes=1=;byteHardLimit=${bytes};countHardLimit=${count}`);
     const data = [null, limits, Buffer.from("count=0,bytes=0")];
     if (!this.#tree.nodes.has(top))

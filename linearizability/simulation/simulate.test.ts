@@ -5,9 +5,26 @@ import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
 const CALM: Schedule = {
-  ...{ steps: [], acts: [], longestMs: 500, beginsCold: false, lasting: null, endings: ["files"], workloads: [] },
-  ...{ clients: 2, mix: "simple", features: [], thresholds: [], voters: 3, observers: 0, checksTraces: true, seed: 1 },
-  ...{ tickTimeMs: 200, syncLimitTicks: 5, sessionMs: 3000, networkMs: 1, diskMs: 1 },
+  steps: [],
+  acts: [],
+  longestMs: 500,
+  beginsCold: false,
+  lasting: null,
+  endings: ["files"],
+  workloads: [],
+  clients: 2,
+  mix: "simple",
+  features: [],
+  thresholds: [],
+  voters: 3,
+  observers: 0,
+  checksTraces: true,
+  seed: 1,
+  tickTimeMs: 200,
+  syncLimitTicks: 5,
+  sessionMs: 3000,
+  networkMs: 1,
+  diskMs: 1,
 };
 const step = (act: string, seed: number): Step => ({
   act,

@@ -105,12 +105,20 @@ class Simulation {
     const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) => Object.entries(settings));
     const hasWorkloads = this.#workloads.length > 0 || options.workloadOf !== undefined;
     this.#cluster = new SimulatedCluster({
-      ...{ ...schedule, time: this.#time, recorder: this.#recorder },
+      ...schedule,
+      time: this.#time,
+      recorder: this.#recorder,
       settings: [
-        ...[`tickTime=${tickTimeMs}`, `syncLimit=${syncLimitTicks}`, `initLimit=${2 * syncLimitTicks}`],
+        `tickTime=${tickTimeMs}`,
+        `syncLimit=${syncLimitTicks}`,
+        `initLimit=${2 * syncLimitTicks}`,
         `maxSessionTimeout=${Math.max(3 * sessionMs, hasWorkloads ? 15_000 : 0)}`,
-        ...["maxClientCnxns=0", "preAllocSize=8", "4lw.commands.whitelist=*", SUPER_SETTING],
-        ...["znode.container.checkIntervalMs=400", "znode.container.maxPerMinute=1000000"],
+        "maxClientCnxns=0",
+        "preAllocSize=8",
+        "4lw.commands.whitelist=*",
+        SUPER_SETTING,
+        "znode.container.checkIntervalMs=400",
+        "znode.container.maxPerMinute=1000000",
         ...(acts.includes("other roles") ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),
         ...features.flatMap((name) => FEATURES[name]!.slice(1) as string[]),
         ...needed.map(([key, value]) => `${key}=${value}`),
@@ -341,8 +349,13 @@ class Simulation {
     // Workloads cut the links of their own clients.
     const lift = cluster.disturb();
     const findings = await runPhases({
-      ...{ ...load, workloads: this.#workloads, healMs: 200, leaderServes: config.leaderServes },
-      ...{ signal: new AbortController().signal, say: this.#tell, faults: (context) => this.#play(context, disaster) },
+      ...load,
+      workloads: this.#workloads,
+      healMs: 200,
+      leaderServes: config.leaderServes,
+      signal: new AbortController().signal,
+      say: this.#tell,
+      faults: (context) => this.#play(context, disaster),
     });
     for (const finding of findings) verdict.fail("Progress", `${finding} ${whoWaits(cluster)}`);
     lift();

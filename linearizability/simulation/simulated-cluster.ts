@@ -63,7 +63,10 @@ export class SimulatedCluster implements Testbed {
     this.ids = Array.from({ length: voters + observers }, (_, index) => index + 1);
     this.diskMs = diskMs;
     this.oracle = new Oracle({
-      ...{ config: this.#configOf(1, this.ids), clock: time.clock, tell: logged, voters: this.ids.slice(0, voters) },
+      config: this.#configOf(1, this.ids),
+      clock: time.clock,
+      tell: logged,
+      voters: this.ids.slice(0, voters),
       answerMs: 60 + 60 * (networkMs + diskMs),
     });
     this.network = new SimulatedRoutes(
@@ -80,7 +83,12 @@ export class SimulatedCluster implements Testbed {
     this.servers = this.ids.map(
       (id) =>
         new SimulatedMachine({
-          ...{ id, time, random, traced, network: this.network, oracle: this.oracle },
+          id,
+          time,
+          random,
+          traced,
+          network: this.network,
+          oracle: this.oracle,
           config: this.#configOf(id, this.ids),
           diskDelayMs: upTo(diskMs),
           started: (machine, server) => this.#started(machine, server),
@@ -144,7 +152,8 @@ export class SimulatedCluster implements Testbed {
     const sinceMs = clock.nowMs;
     return new Promise((resolve) => {
       const look = (): void => {
-        const [holds, waitedMs] = [condition(), clock.nowMs - sinceMs];
+        const holds = condition();
+        const waitedMs = clock.nowMs - sinceMs;
         if (!holds && waitedMs <= withinMs)
           return void clock.after(Math.max(everyMs, Math.min(waitedMs / 20, 50)), look);
         woken();

@@ -74,7 +74,10 @@ export class SimulatedMachine implements Machine {
     const nowMs = () => this.#drift.atMs + (clock.nowMs - this.#drift.sinceMs) * this.#drift.rate;
     const memory = poisonedMemory(clock, random, true);
     this.process = new SimServer({
-      ...{ name: `s${this.id}`, config, network, random },
+      name: `s${this.id}`,
+      config,
+      network,
+      random,
       traced,
       clock: {
         get nowMs() {

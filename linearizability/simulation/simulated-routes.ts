@@ -59,7 +59,8 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
   }
 
   protected override listenerOf(address: string): () => Accept | undefined {
-    const [listener, order] = [super.listenerOf(address), ++this.#lastConnection];
+    const listener = super.listenerOf(address);
+    const order = ++this.#lastConnection;
     if (!address.endsWith(`:${PORTS.client}`)) return listener;
     return () => listener() && this.#tap(this.serverOf(address), order, listener()!);
   }
@@ -72,7 +73,11 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
   #route(host: string, to: number, kind: LinkKind): Route {
     const { forth, back, open } = this.path(host, `s${to}`, PORTS[kind]);
     return {
-      ...{ to, kind, forth, back, address: `${host}.s${to}:${PORTS[kind]}` },
+      to,
+      kind,
+      forth,
+      back,
+      address: `${host}.s${to}:${PORTS[kind]}`,
       from: host.startsWith("s") ? Number(host.slice(1)) : 0,
       get connections() {
         return open.size;

@@ -2,7 +2,8 @@
 import { Perms } from "../../src/common/protocol/opcodes.ts";
 import { attempt, prepare, type Workload } from "./workload-context.ts";
 
-const [GUARDED, LIMITED] = ["/guarded", "/limited"];
+const GUARDED = "/guarded";
+const LIMITED = "/limited";
 const QUOTA = `/zookeeper/quota${LIMITED}`;
 const ACTORS = 3;
 const PER_SECOND = 8;

@@ -80,7 +80,8 @@ function Step({
   notesX,
   isLast,
 }: StepChanges & { row: number; notesX: number; isLast: boolean }) {
-  const [x, y] = [lane === null ? notesX / 2 : laneX(lane), rowY(row)];
+  const x = lane === null ? notesX / 2 : laneX(lane);
+  const y = rowY(row);
   const notes = facts.map(({ name, from, to }) => `${name}: ${from} → ${to}`);
   const shown = notes.length > 3 ? [...notes.slice(0, 2), notes.slice(2).join("; ")] : notes;
   return (

@@ -56,8 +56,19 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
     state.chart.status === "active" ? performed(state, step(machine, state.chart, event as ContenderEvent)) : state;
   const start = initialStep(machine);
   const blank: State = {
-    ...{ chart: start.snapshot, timers: {}, work: null, caller: "waits", client: "connected", queue: [] },
-    ...{ expired: false, quietTicks: 0, watched: false, robbed: false, timedOut: false, wasSlow: false, hasty: false },
+    chart: start.snapshot,
+    timers: {},
+    work: null,
+    caller: "waits",
+    client: "connected",
+    queue: [],
+    expired: false,
+    quietTicks: 0,
+    watched: false,
+    robbed: false,
+    timedOut: false,
+    wasSlow: false,
+    hasty: false,
   };
   const isClean = ({ chart }: State) => chart.status === "done";
   return plainModel<State>({

@@ -65,7 +65,11 @@ export const IDENTITY_CHECKS: readonly Check[] = [3, 4].map((servers) => ({
 }));
 
 const mutant = (name: string, story: string, depth: number, rules: Partial<Rules>): Mutant => ({
-  ...{ name, story, depth, bounds: "3 servers, 4 epochs", killer: "OneIdentity" },
+  name,
+  story,
+  depth,
+  bounds: "3 servers, 4 epochs",
+  killer: "OneIdentity",
   load: async () => identityModel(3, 4, { ...RULES, ...rules }),
 });
 

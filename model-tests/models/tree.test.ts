@@ -112,13 +112,29 @@ function statOf(result: ApplyResult): ClientStat {
   const bytes = writer.take();
   expect(bytes).toHaveLength(68);
   const reader = new JuteReader(bytes);
-  const [czxid, mzxid, ctime, mtime] = [reader.long(), reader.long(), reader.long(), reader.long()] as const;
-  const [version, cversion, aversion] = [reader.int(), reader.int(), reader.int()] as const;
+  const czxid = reader.long();
+  const mzxid = reader.long();
+  const ctime = reader.long();
+  const mtime = reader.long();
+  const version = reader.int();
+  const cversion = reader.int();
+  const aversion = reader.int();
   const ephemeralOwner = reader.int64();
-  const [dataLength, numChildren, pzxid] = [reader.int(), reader.int(), reader.long()] as const;
+  const dataLength = reader.int();
+  const numChildren = reader.int();
+  const pzxid = reader.long();
   return {
-    ...{ czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion },
-    ...{ ephemeralOwner, dataLength, numChildren },
+    czxid,
+    mzxid,
+    pzxid,
+    ctime,
+    mtime,
+    version,
+    cversion,
+    aversion,
+    ephemeralOwner,
+    dataLength,
+    numChildren,
   };
 }
 

@@ -47,7 +47,9 @@ const VARIANTS: readonly (readonly [name: string, story: string, killer: string,
 ];
 
 export const CONTENDER_MUTANTS: readonly Mutant[] = VARIANTS.map(([name, story, killer, depth, machine]) => ({
-  ...{ story, killer, depth },
+  story,
+  killer,
+  depth,
   name: `contender: ${name}`,
   bounds: CONTENDER_BOUNDS,
   load: async () => contenderModel(machine),

@@ -37,7 +37,9 @@ test("the axioms hold for any logs, and for majorities, groups and weights", () 
       for (const txns of all) add(histories, txns);
       const small = smallWorld([0, 1, 2]);
       const world = interpret({
-        ...{ ...small, servers: SERVERS, histories },
+        ...small,
+        servers: SERVERS,
+        histories,
         isQuorum: (set) => isQuorum(config, (id) => isIn(id, set)),
         domains: { ...small.domains, Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1) },
       });

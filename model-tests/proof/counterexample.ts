@@ -46,7 +46,9 @@ export class Counterexamples {
    * @returns lines for a reader; null if the solver finds none
    */
   async find(name: string, action: Action, size: "any" | "smallest"): Promise<string[] | null> {
-    const [smt, world, invariants] = [this.#smt, this.#world, this.#invariants];
+    const smt = this.#smt;
+    const world = this.#world;
+    const invariants = this.#invariants;
     const affected = Object.values(invariants).filter((it) => affects(action, it));
     const commands = [
       ...this.#goodState,

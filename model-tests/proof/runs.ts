@@ -19,7 +19,8 @@ export interface Run {
 }
 
 /** The histories [1.1] and [1.1 1.2]. */
-const [ONE, TWO] = [1, 2];
+const ONE = 1;
+const TWO = 2;
 
 /** l, which has `h`, begins e with the promise of s, which has `d` and `has`. */
 const discovery = (l: number, e: number, h: number, s: number, d: number, has: number): Step[] => [
@@ -40,7 +41,8 @@ const q = setOf([1, 2]);
 const PROPOSAL: Step[] = [
   ...discovery(1, 1, EMPTY, 2, 0, EMPTY),
   ["synchronize", { l: 1, e: 1, s: 2, h: EMPTY }],
-  ...[...join(1, 1), ...join(2, 1)],
+  ...join(1, 1),
+  ...join(2, 1),
   ["establish", { l: 1, e: 1, q }],
   ["propose", { l: 1, e: 1, h: ONE }],
   ["append", { s: 1, e: 1, h: ONE }],
@@ -63,7 +65,8 @@ export const TOUR: Run = {
     ["vote", { s: 1, ...ballot }],
     ["vote", { s: 2, ...ballot }],
     ["elect", { s: 1, ...ballot, q }],
-    ...[...PROPOSAL, ...COMMIT],
+    ...PROPOSAL,
+    ...COMMIT,
     // A session lives and expires.
     ["track", { l: 1, e: 1, x: 0 }],
     ["grantLease", { s: 2, e: 1, x: 0, t: 0, q }],
@@ -100,7 +103,9 @@ export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
   "ZOOKEEPER-4643": {
     hasty: ["enterEpoch"],
     steps: [
-      ...[...PROPOSAL, ...COMMIT, ...discovery(1, 2, ONE, 3, 0, EMPTY)],
+      ...PROPOSAL,
+      ...COMMIT,
+      ...discovery(1, 2, ONE, 3, 0, EMPTY),
       ["synchronize", { l: 1, e: 2, s: 3, h: ONE }],
       ["enterEpoch", { s: 3, e: 2 }],
       ["leave", { s: 3 }],
@@ -110,9 +115,11 @@ export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
   "ZOOKEEPER-3911": {
     hasty: ["enterEpoch", "ackNewLeader"],
     steps: [
-      ...[...PROPOSAL, ...discovery(1, 2, ONE, 2, 1, EMPTY)],
+      ...PROPOSAL,
+      ...discovery(1, 2, ONE, 2, 1, EMPTY),
       ["synchronize", { l: 1, e: 2, s: 2, h: ONE }],
-      ...[...join(1, 2), ...join(2, 2)],
+      ...join(1, 2),
+      ...join(2, 2),
       ["establish", { l: 1, e: 2, q }],
       ["deliver", { s: 1, e: 2, h: ONE }],
       ["leave", { s: 2 }],

@@ -150,7 +150,9 @@ export class LeaseMapping {
 
   #lease(action: "grantLease" | "renewLease", connection: ClientConnection): void {
     const actor = this.#now();
-    const [e, t, x] = [this.#epoch, connection.lease.fromMs, this.#options.sessions.numbers.get(connection.sessionId)!];
+    const e = this.#epoch;
+    const t = connection.lease.fromMs;
+    const x = this.#options.sessions.numbers.get(connection.sessionId)!;
     this.#leases.set(connection, t);
     actor.take(action, { s: actor.id, e, x, t, q: actor.those((s) => actor.get(followedAt, s, e) >= t) });
   }

@@ -89,7 +89,8 @@ export class ProcessProbe {
 
   #peerStepped(from: string, event: string): void {
     const { server, zab, claims, theorems, latest, entered } = this.#options;
-    const [peer, e] = [this.#peer, this.#epoch];
+    const peer = this.#peer;
+    const e = this.#epoch;
     const enters = (state: Parameters<typeof peer.matches>[0]) =>
       peer.matches(state) && !peerStates.matches(from, state);
     const gains = (tag: Parameters<typeof peer.hasTag>[0]) => peer.hasTag(tag) && !peerStates.hasTag(from, tag);

@@ -65,8 +65,14 @@ export class Refinement {
     const id = server.config.serverId;
     const machine = this.#machines.get(id) ?? this.#add(id, disk);
     new ProcessProbe({
-      ...{ ...machine, server, theorems: this.#theorems, nowMs: this.#options.nowMs },
-      ...{ histories: this.#histories, rules: this.#rules, sessions: this.#sessions, latest: this.#latest },
+      ...machine,
+      server,
+      theorems: this.#theorems,
+      nowMs: this.#options.nowMs,
+      histories: this.#histories,
+      rules: this.#rules,
+      sessions: this.#sessions,
+      latest: this.#latest,
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
         machine.isExempt =

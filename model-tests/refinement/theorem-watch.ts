@@ -29,7 +29,8 @@ export class TheoremWatch {
   }
 
   #expect(judge: Judge, action: "lead" | "deliver", name: keyof typeof THEOREMS, bindings: Bindings): void {
-    const [state, theorem] = [this.#state, THEOREMS[name]];
+    const state = this.#state;
+    const theorem = THEOREMS[name];
     if (state.evaluate(theorem, bindings)) return;
     const names = freeNames(theorem);
     const facts = describeReads(state, [theorem], names, bindings).join("; ");

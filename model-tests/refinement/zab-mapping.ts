@@ -44,7 +44,8 @@ export class ZabMapping {
   // --- The disk
 
   diskChanged({ acceptedEpoch, currentEpoch, history: h }: Durable, cause: Cause): void {
-    const [actor, s] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const s = this.#s;
     if (acceptedEpoch !== actor.get(zab.acceptedEpoch, s)) actor.take("acceptEpoch", { s, e: acceptedEpoch });
     if (!actor.is(zab.intact, s)) actor.attempt("loseHistory", { s, h });
     else if (currentEpoch === NO_EPOCH) actor.take("loseHistory", { s, h });
@@ -57,7 +58,8 @@ export class ZabMapping {
   }
 
   #historyChanged(h: number, cause: Cause): void {
-    const [actor, s] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const s = this.#s;
     const before = actor.get(zab.history, s);
     const e = actor.get(zab.acceptedEpoch, s);
     if (h === before) return;
@@ -70,7 +72,8 @@ export class ZabMapping {
 
   /** The disk has changed in a way that the proof does not cover. */
   assumeDisk({ acceptedEpoch, currentEpoch, history }: Durable): void {
-    const [actor, s] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const s = this.#s;
     actor.assume(zab.acceptedEpoch, [s], acceptedEpoch);
     actor.assume(zab.currentEpoch, [s], Math.max(0, currentEpoch));
     actor.assume(zab.intact, [s], currentEpoch !== NO_EPOCH);
@@ -94,7 +97,8 @@ export class ZabMapping {
   }
 
   sendsAck(e: number, zxid: Zxid): void {
-    const [actor, s] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const s = this.#s;
     if (counterOf(zxid) !== 0) return actor.take("ack", { s, e, h: this.named(zxid) });
     // UPTODATE is answered with the same packet again.
     const isRepeated = actor.is(zab.joined, s, e) && !actor.is(zab.synchronizing, s, e);
@@ -114,7 +118,8 @@ export class ZabMapping {
   }
 
   establishes(e: number): void {
-    const [actor, l] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const l = this.#s;
     actor.attempt("ackNewLeader", { s: l, e });
     actor.take("establish", { l, e, q: actor.those((s) => actor.is(zab.joined, s, e)) });
   }
@@ -131,7 +136,8 @@ export class ZabMapping {
 
   /** It sends the COMMIT, or applies the txn. */
   commits(e: number, h: number): void {
-    const [actor, l] = [this.#actor, this.#s];
+    const actor = this.#actor;
+    const l = this.#s;
     if (this.#histories.isPrefix(h, actor.get(zab.committed, e))) return;
     actor.attempt("ack", { s: l, e, h });
     actor.take("commit", { l, e, h, q: actor.those((s) => this.#histories.isPrefix(h, actor.get(zab.acked, s, e))) });

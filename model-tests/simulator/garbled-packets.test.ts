@@ -100,7 +100,8 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
   world.start();
   const clients = world.servers.map(({ name }) => world.client({ servers: `${name}:2181` }));
   for (let round = 0; round < 150; round++) {
-    const [zk, path] = [random.pick(clients), random.pick(["/a", "/a/b", "/c"])];
+    const zk = random.pick(clients);
+    const path = random.pick(["/a", "/a/b", "/c"]);
     const request = random.pick<() => Promise<unknown>>([
       () => zk.create(path, "x", { ephemeral: random.chance(0.5) }),
       () => zk.setData(path, "y"),

@@ -61,7 +61,8 @@ describe.for([3, 5])("of %i servers", (servers) => {
         await world.run(200);
         strike(world, leader);
         expect(await untilReplaced(world), `seed ${seed}`).toBeLessThanOrEqual(limitMs);
-        const [epoch, before] = [epochOf(world.leader()), writes.done];
+        const epoch = epochOf(world.leader());
+        const before = writes.done;
         await world.run(1500);
         expect(world.serving().filter((it) => epochOf(it) === epoch)).toHaveLength(servers);
         expect(writes.done).toBeGreaterThan(before + 20);

@@ -16,7 +16,8 @@ export const epochOf = (server: SimServer | undefined): number => server?.server
 
 /** Ms until a new leader is established. */
 export async function untilReplaced(world: World, withinMs = 30_000): Promise<number> {
-  const [sinceMs, epoch] = [world.clock.nowMs, epochOf(world.leader())];
+  const sinceMs = world.clock.nowMs;
+  const epoch = epochOf(world.leader());
   await world.until(() => epochOf(world.leader()) > epoch, withinMs);
   return world.clock.nowMs - sinceMs;
 }

@@ -236,7 +236,8 @@ test("a new election connection does not tell the successor that the old leader 
     }
   };
   const world = new World({ seed: 1, servers: 3, observed });
-  const [successor, leader] = [world.server(1), world.server(3)];
+  const successor = world.server(1);
+  const leader = world.server(3);
   // The successor joins late, so the leader's last message to it says who leads.
   for (const id of [2, 3]) world.server(id).start();
   expect(await world.until(() => world.leader() === leader, 10_000)).toBe(true);

@@ -156,7 +156,8 @@ test("an id is chosen without an election as soon as a quorum knows of ids, as a
 
 test("a server that is in no configuration changes nothing, even if it knows the id", async () => {
   const { world, leader } = await serving(3);
-  const [epoch, sender] = [epochOf(leader), { sid: 99, ensemble: idOf(leader) }];
+  const epoch = epochOf(leader);
+  const sender = { sid: 99, ensemble: idOf(leader) };
   const vote = { leader: 99, zxid: 0, electionEpoch: 1, peerEpoch: epoch };
   const claims = { hearsUs: true, isQuorumConnected: true, hasPreVotes: true, beatMs: 100, disk: "works", leader: 99 };
   const history = { currentEpoch: epoch, acceptedEpoch: epoch + 9999, zxid: 0, since: -1, agreed: -1, dissent: null };

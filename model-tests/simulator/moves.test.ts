@@ -151,7 +151,8 @@ test("a local session ends if its observer's last master may still have its writ
     const send = await dial(world, observer);
     return { send, id: sessionIn(await send(greeting(id))) };
   };
-  const [writer, idle] = [await connect(0n), await connect(0n)];
+  const writer = await connect(0n);
+  const idle = await connect(0n);
   master.pause();
   await writer.send(SET_OLD);
   world.network.reset(observer.name, master.name);
@@ -231,7 +232,8 @@ test.for([true, false])(
 
 test("an idle connection stays when its session moves, and reads, but cannot write", async () => {
   const world = await ensemble(1);
-  const [first, second] = [await dial(world, world.server(1)), await dial(world, world.server(2))];
+  const first = await dial(world, world.server(1));
+  const second = await dial(world, world.server(2));
   await second(greeting(sessionIn(await first(greeting(0n)))));
   const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
   expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);

@@ -200,7 +200,9 @@ test("a server that hears of a change from a leader that never served does not l
     config: `${OPTIONS.config}\nstandaloneEnabled=false`,
   });
   world.start();
-  const [s1, s3, s4] = [world.server(1), world.server(3), world.server(4)];
+  const s1 = world.server(1);
+  const s3 = world.server(3);
+  const s4 = world.server(4);
   expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   s4.start();
   expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
@@ -276,7 +278,8 @@ test("if a leader removes itself and the last server crashes just then, that one
     const world = new World({ seed, servers: 2, ...OPTIONS, config: `${OPTIONS.config}\nstandaloneEnabled=false` });
     world.start();
     expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
-    const [last, leader] = [world.server(1), world.server(2)];
+    const last = world.server(1);
+    const leader = world.server(2);
     expect(world.leader()).toBe(leader);
     const zk = clientOf(world, 2);
     await world.get(zk.create("/a"));

@@ -49,7 +49,8 @@ test("a disk error during a start is reported with the file, and the next start 
   const failed = new Set<string>();
   for (let at = 0; ; at++) {
     server.crash(true);
-    let [asked, isOnlyMark] = [0, false];
+    let asked = 0;
+    let isOnlyMark = false;
     server.disk.fault = (effect) => {
       if (asked++ !== at) return null;
       failed.add(effect.type);

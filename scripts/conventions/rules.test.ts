@@ -32,10 +32,22 @@ type Case = readonly [file: string, code: string, rule?: string];
 
 const SERVER = ["tree/store", "tree", "persistence", "sessions", "config", "auth", "requests", "replication", "admin"];
 const ORDER = [
-  ...["spec", "src/common/io", "src/common", "src/common/protocol"],
+  "spec",
+  "src/common/io",
+  "src/common",
+  "src/common/protocol",
   ...SERVER.map((it) => `src/server/${it}`),
-  ...["src/server", "src/host", "src/client", "src/testing", "src/web", "src/cli"],
-  ...["model-tests", "linearizability", "bench", "test", "scripts"],
+  "src/server",
+  "src/host",
+  "src/client",
+  "src/testing",
+  "src/web",
+  "src/cli",
+  "model-tests",
+  "linearizability",
+  "bench",
+  "test",
+  "scripts",
 ];
 
 const IMPORTS: readonly Case[] = [
@@ -67,12 +79,26 @@ const IMPORTS: readonly Case[] = [
 
 const NONDETERMINISTIC = ["Date.now()", "new Date()", "Date()", "Math.random()", "randomUUID()", "getRandomValues(a)"];
 const GLOBALS = [
-  ...["setTimeout(f)", "setInterval(f)", "setImmediate(f)", "clearTimeout(t)", "clearInterval(t)", "performance.now()"],
-  ...["crypto.subtle.digest()", "console.log()", "process.exit()", "globalThis.process.exit()", "fetch(url)"],
+  "setTimeout(f)",
+  "setInterval(f)",
+  "setImmediate(f)",
+  "clearTimeout(t)",
+  "clearInterval(t)",
+  "performance.now()",
+  "crypto.subtle.digest()",
+  "console.log()",
+  "process.exit()",
+  "globalThis.process.exit()",
+  "fetch(url)",
 ];
 const ASYNCHRONOUS = [
-  ...["await x", "f(async () => 1)", "/** A. */\nexport async function f() {}", "f({ async m() {} })"],
-  ...["export class A {\n  /** B. */\n  async m() {}\n}", "new Promise<void>(f)", "queueMicrotask(f)"],
+  "await x",
+  "f(async () => 1)",
+  "/** A. */\nexport async function f() {}",
+  "f({ async m() {} })",
+  "export class A {\n  /** B. */\n  async m() {}\n}",
+  "new Promise<void>(f)",
+  "queueMicrotask(f)",
 ];
 const each = (stem: string, codes: string[], rule?: string) =>
   codes.map((code, n): Case => (rule === undefined ? [`${stem}${n}.ts`, code] : [`${stem}${n}.ts`, code, rule]));

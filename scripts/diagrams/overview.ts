@@ -138,7 +138,10 @@ async function arrange(
   };
   const graph: ElkNode = await elk.layout(root, { layoutOptions });
 
-  const [states, edges, dots, anywhere]: [PlacedState[], PlacedEdge[], Rect[], Rect[]] = [[], [], [], []];
+  const states: PlacedState[] = [];
+  const edges: PlacedEdge[] = [];
+  const dots: Rect[] = [];
+  const anywhere: Rect[] = [];
   const visit = (node: ElkNode, depth: number): void => {
     const state = all.find(({ path }) => node.id === `state ${path}`);
     if (state === undefined) (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
@@ -169,7 +172,8 @@ function isInward({ from, to }: DrawnEdge): boolean {
 /** The innermost state that contains both ends. */
 function commonParent(edge: DrawnEdge): string {
   if (isInward(edge)) return edge.from;
-  const [from, to] = [edge.from.split("."), edge.to.split(".")];
+  const from = edge.from.split(".");
+  const to = edge.to.split(".");
   return from
     .slice(
       0,

@@ -44,7 +44,8 @@ export class CheckoutCopy {
   }
 
   async with<T>(mutant: SourceMutant, use: () => Promise<T>): Promise<T> {
-    const [source, built] = [mutatedSource(mutant), `build/${mutant.file.replace(/ts$/, "js")}`];
+    const source = mutatedSource(mutant);
+    const built = `build/${mutant.file.replace(/ts$/, "js")}`;
     writeFileSync(join(this.directory, mutant.file), source);
     writeFileSync(join(this.directory, built), compiled(mutant.file, source));
     return use().finally(() => [mutant.file, built].map((path) => this.#restore(path)));

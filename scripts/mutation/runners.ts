@@ -83,7 +83,11 @@ export async function runTest(copy: string, file: string, active: readonly strin
   const reachedFile = join(folder, "reached");
   writeFileSync(reachedFile, "");
   const test = execaNode(VITEST, ["run", "--bail=1", "--experimental.fsModuleCache", join(copy, file)], {
-    ...{ cwd: copy, stdio: "ignore", reject: false, detached: true, timeout: Math.ceil(withinMs) },
+    cwd: copy,
+    stdio: "ignore",
+    reject: false,
+    detached: true,
+    timeout: Math.ceil(withinMs),
     env: { [ACTIVE_MUTANTS]: active.join(), [REACHED_FILE]: reachedFile, TMPDIR: folder, ZOETROPE_SKIP_BUILD: "1" },
   });
   const { failed, durationMs } = await test;

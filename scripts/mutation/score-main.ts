@@ -15,7 +15,8 @@ import { GeneratedRunner, type Run, runTest, testFiles } from "./runners.ts";
 import { buildSample, Mutant } from "./sample.ts";
 
 /** A mutant that makes a check take so many times as long, and so much longer, is killed by it, as an endless loop is. */
-const [SLOWER, LONGER_MS] = [4, 25_000];
+const SLOWER = 4;
+const LONGER_MS = 25_000;
 
 const command = commandLine(
   "npm run tool -- mutation-score",
@@ -50,7 +51,8 @@ type Progress = typeof Progress.Type;
 
 async function main({ seed, size, simulated, slowest, only = [""], system, processes }: Options): Promise<number> {
   const folder = resolve(`runs/mutation-${seed}`);
-  const [copy, file] = [join(folder, "checkout"), join(folder, "progress.json")];
+  const copy = join(folder, "checkout");
+  const file = join(folder, "progress.json");
   if (!existsSync(file)) {
     rmSync(folder, { recursive: true, force: true });
     writeJsonFile(Progress, file, {
@@ -128,7 +130,8 @@ async function cull(progress: Progress, check: string, run: Run, runner: Generat
     for (let pool = suspects(); await fails(pool); pool = suspects()) {
       // Looks for the shortest beginning of the pool that fails. A warm process serves all that have every early mutant.
       const early = pool.filter(isEarly).length;
-      let [passing, failing] = [0, pool.length];
+      let passing = 0;
+      let failing = pool.length;
       while (failing - passing > 1) {
         const length = passing < early && early < failing ? early : (passing + failing) >> 1;
         if (await fails(pool.slice(0, length))) failing = length;

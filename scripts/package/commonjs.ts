@@ -31,8 +31,15 @@ export async function writeCommonJs(): Promise<void> {
     external: (id) => id !== ONLY_ESM && !/^(\.|\/|[A-Za-z]:\\)/.test(id),
     treeshake: false,
     output: {
-      ...{ format: "cjs", exports: "named", esModule: true, comments: false, dynamicImportInCjs: false },
-      ...{ dir: root, preserveModules: true, preserveModulesRoot: root, entryFileNames },
+      format: "cjs",
+      exports: "named",
+      esModule: true,
+      comments: false,
+      dynamicImportInCjs: false,
+      dir: root,
+      preserveModules: true,
+      preserveModulesRoot: root,
+      entryFileNames,
       footer: ({ exports }) => (exports.includes(WHOLE) ? `module.exports = exports["${WHOLE}"];` : ""),
     },
   });

@@ -359,7 +359,10 @@ test("a server whose voters are out of date asks those of the leader, and joins 
   const four = election({ self: 4, voters: [2, 5] });
   const told = (from: number, state: PeerState) =>
     four.chart.send({
-      ...{ type: "NOTIFICATION", from: from as ServerId, vote: vote(2), state },
+      type: "NOTIFICATION",
+      from: from as ServerId,
+      vote: vote(2),
+      state,
       quorum: { voters: [1, 2, 3] as ServerId[] },
     });
   four.look();

@@ -138,7 +138,8 @@ export class ZnodeTree {
 
   clone(): ZnodeTree {
     const copy = new ZnodeTree(this);
-    [this.#unshared, copy.#unshared] = [new Set(), new Set()];
+    this.#unshared = new Set();
+    copy.#unshared = new Set();
     return copy;
   }
 
@@ -299,7 +300,8 @@ export class ZnodeTree {
   /** The quota of this path or of one above it, with what is used of it. */
   #quotaOf(path: string): { limits: string; stats: string; count: number; bytes: number } | null {
     if (path === "/" || this.nodes.get(QUOTAS)!.children.size === 0) return null;
-    const [limits, stats] = [this.nodes.get(`${QUOTAS}${path}/zookeeper_limits`), `${QUOTAS}${path}/zookeeper_stats`];
+    const limits = this.nodes.get(`${QUOTAS}${path}/zookeeper_limits`);
+    const stats = `${QUOTAS}${path}/zookeeper_stats`;
     if (limits === undefined || !this.nodes.has(stats)) return this.#quotaOf(parentOf(path));
     const sizes = this.subtree(path).map((below) => utf8Length(this.nodes.get(below)!.data ?? ""));
     return { limits: limits.data ?? "", stats, count: sizes.length, bytes: sizes.reduce((a, b) => a + b, 0) };
@@ -321,7 +323,8 @@ export class ZnodeTree {
   }
 
   #remove(path: string, zxid: number): void {
-    const [{ acl }, parent] = [this.nodes.get(path)!, this.nodes.get(parentOf(path))!];
+    const { acl } = this.nodes.get(path)!;
+    const parent = this.nodes.get(parentOf(path))!;
     this.#put(parentOf(path), { ...parent, pzxid: zxid });
     this.#put(path, null);
     this.#count(path);

@@ -11,11 +11,17 @@ export type Epoch = Term<"Epoch">;
 export type History = Term<"History">;
 
 // The names in all formulas. l is a leader or a candidate.
-export const [s, l, k] = [named("Server", "s"), named("Server", "l"), named("Server", "k")];
-export const [d, e] = [named("Epoch", "d"), named("Epoch", "e")];
-export const [g, h] = [named("History", "g"), named("History", "h")];
+export const s = named("Server", "s");
+export const l = named("Server", "l");
+export const k = named("Server", "k");
+export const d = named("Epoch", "d");
+export const e = named("Epoch", "e");
+export const g = named("History", "g");
+export const h = named("History", "h");
 export const q = named("Servers", "q");
-const [f, i, p] = [named("Epoch", "f"), named("History", "i"), named("Servers", "p")];
+const f = named("Epoch", "f");
+const i = named("History", "i");
+const p = named("Servers", "p");
 
 export const epoch0 = constant("epoch0", [], "Epoch")();
 export const atMost = constant("atMost", [d, e], "Bool");

@@ -101,13 +101,11 @@ const leases = {
 
 const belief = {
   uses: [
-    ...[
-      LEASE_AXIOMS,
-      PREFIX_AXIOMS["prefix is transitive"],
-      tracker.invariants,
-      expiries.invariants,
-      leases.invariants,
-    ],
+    LEASE_AXIOMS,
+    PREFIX_AXIOMS["prefix is transitive"],
+    tracker.invariants,
+    expiries.invariants,
+    leases.invariants,
     withinEpoch.invariants["a leader's history only grows"],
     commits.invariants["what is delivered is committed"],
     proposals.invariants["a leader proposes txns of its epoch"],

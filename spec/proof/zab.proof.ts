@@ -161,7 +161,9 @@ const zxids = {
   },
 } satisfies Lemma;
 
-const [E, H, Q] = [named("Epoch", "E"), named("History", "H"), named("Servers", "Q")];
+const E = named("Epoch", "E");
+const H = named("History", "H");
+const Q = named("Servers", "Q");
 
 /** Each server of the quorum Q has acknowledged H in E, or still could. Once this is false, it stays false. */
 const committable = and(
@@ -172,15 +174,16 @@ const committable = and(
 /** The heart of the proof: what is committed, or could yet be, reaches every later epoch. */
 const acrossEpochs = {
   uses: [
-    ...[
-      EPOCH_AXIOMS,
-      PREFIX_AXIOMS,
-      ZXID_AXIOMS,
-      QUORUM_AXIOMS,
-      ...EPOCHS,
-      oneLeader.invariants["a promise is on the disk"],
-    ],
-    ...[withinEpoch.invariants, proposals.invariants, epochFiles.invariants, zxids.theorems],
+    EPOCH_AXIOMS,
+    PREFIX_AXIOMS,
+    ZXID_AXIOMS,
+    QUORUM_AXIOMS,
+    ...EPOCHS,
+    oneLeader.invariants["a promise is on the disk"],
+    withinEpoch.invariants,
+    proposals.invariants,
+    epochFiles.invariants,
+    zxids.theorems,
   ],
   fixes: [E, H, Q],
   invariants: {

@@ -156,13 +156,22 @@ export const ZAB_ACTIONS = {
     },
     effects: [
       // Its own promise.
-      ...[set(promised(l, e, l), TRUE), set(mayPromise(l), FALSE)],
-      ...[set(reportedEpoch(l, e), currentEpoch(l)), set(reportedHistory(l, e), h)],
-      ...[set(leading(l), TRUE), set(begun(e), TRUE), set(led(l, e), TRUE), set(leadQuorum(e), q)],
-      ...[set(initial(e), h), set(committed(e), h), set(proposed(e), h)],
-      ...[set(lastCommitted(l), h), set(lastProposed(l), h)],
+      set(promised(l, e, l), TRUE),
+      set(mayPromise(l), FALSE),
+      set(reportedEpoch(l, e), currentEpoch(l)),
+      set(reportedHistory(l, e), h),
+      set(leading(l), TRUE),
+      set(begun(e), TRUE),
+      set(led(l, e), TRUE),
+      set(leadQuorum(e), q),
+      set(initial(e), h),
+      set(committed(e), h),
+      set(proposed(e), h),
+      set(lastCommitted(l), h),
+      set(lastProposed(l), h),
       // From here on, it is also a follower of itself.
-      ...[set(synchronizing(l, e), TRUE), set(offered(l, e), h)],
+      set(synchronizing(l, e), TRUE),
+      set(offered(l, e), h),
     ],
   },
 

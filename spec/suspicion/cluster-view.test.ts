@@ -6,8 +6,13 @@ import { type ClusterView, type LocalStatus, type Peer, statusOf, verdictOf } fr
 const ids = (...numbers: number[]) => numbers as ServerId[];
 
 const LOOKS: LocalStatus = {
-  ...{ leader: null, isLooking: true, isEstablished: false, disk: "works" },
-  ...{ currentEpoch: 1 as Epoch, acceptedEpoch: 1 as Epoch, zxid: 5 as Zxid },
+  leader: null,
+  isLooking: true,
+  isEstablished: false,
+  disk: "works",
+  currentEpoch: 1 as Epoch,
+  acceptedEpoch: 1 as Epoch,
+  zxid: 5 as Zxid,
 };
 const elected = (id: number) => ({ leader: id as ServerId, isLooking: false });
 const serves = (id: number) => ({ ...elected(id), isEstablished: true });
@@ -28,15 +33,17 @@ function peer(id: number, status: Partial<Peer> = {}): Peer {
 
 function view(own: Partial<LocalStatus>, peers: Peer[], more: Partial<ClusterView> = {}): ClusterView {
   return {
-    ...{
-      self: 2 as ServerId,
-      quorum: { voters: ids(1, 2, 3, 4, 5) },
-      own: { ...LOOKS, ...own },
-      peers,
-      others: [],
-      unsteady: [],
-    },
-    ...{ followers: null, isLeaderSilent: false, hasLeaderEnded: false, lastPlausibleEpoch: 100, ...more },
+    self: 2 as ServerId,
+    quorum: { voters: ids(1, 2, 3, 4, 5) },
+    own: { ...LOOKS, ...own },
+    peers,
+    others: [],
+    unsteady: [],
+    followers: null,
+    isLeaderSilent: false,
+    hasLeaderEnded: false,
+    lastPlausibleEpoch: 100,
+    ...more,
   };
 }
 

@@ -36,7 +36,8 @@ test("a schema of effect that was not converted is named as the mistake", async 
 
 test("concurrent updates are all applied, and `set` with a version is refused after one", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const [zk, other] = [ensemble.connect(), ensemble.connect()];
+  const zk = ensemble.connect();
+  const other = ensemble.connect();
   const updates = [zk, other, zk, other].map((it) => it.update("/a/n", (n = 0) => n + 1, { as: z.number() }));
   expect((await Promise.all(updates)).sort()).toEqual([1, 2, 3, 4]);
   await expect(zk.set("/a/n", "0", { version: 0 })).rejects.toBeInstanceOf(BadVersion);

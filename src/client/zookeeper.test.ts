@@ -253,10 +253,8 @@ describe("watches", () => {
     const world = connected();
     watching(world, []);
     const { watches } = world.core.stream;
-    const [kept, removed] = [
-      world.zk.removeWatches("/data", "data"),
-      world.zk.removeWatches("/data", "data", undefined, { local: true }),
-    ];
+    const kept = world.zk.removeWatches("/data", "data");
+    const removed = world.zk.removeWatches("/data", "data", undefined, { local: true });
     world.moveOn();
     await expect(kept).rejects.toMatchObject({ name: "ConnectionLoss" });
     await removed;
@@ -265,7 +263,8 @@ describe("watches", () => {
 
   test("are removed without a request if another watcher still needs the server's watch", async () => {
     const world = connected();
-    const [one, other] = [() => {}, () => {}];
+    const one = () => {};
+    const other = () => {};
     void world.zk.getData("/x", one);
     void world.zk.getData("/x", other);
     for (const request of world.sent()) world.reply(request, { body: data("x") });

@@ -33,7 +33,8 @@ test("a session expires after its timeout, unless its client is connected", asyn
 
 test("a test can expire a session at once; a disconnected client keeps its session", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const [doomed, dropped] = [ensemble.connect({ renewSession: false }), ensemble.connect()];
+  const doomed = ensemble.connect({ renewSession: false });
+  const dropped = ensemble.connect();
   await Promise.all([doomed.create("/a", "", { ephemeral: true }), dropped.create("/b", "", { ephemeral: true })]);
   await ensemble.expire(doomed);
   await ensemble.drop(dropped);

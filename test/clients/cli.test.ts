@@ -14,8 +14,11 @@ interface Outcome {
 }
 
 async function cli(args: readonly string[], typed = ""): Promise<Outcome> {
-  const [input, output, errors] = [new PassThrough(), new PassThrough(), new PassThrough()];
-  const [out, err] = [collect(output), collect(errors)];
+  const input = new PassThrough();
+  const output = new PassThrough();
+  const errors = new PassThrough();
+  const out = collect(output);
+  const err = collect(errors);
   input.end(typed);
   const code = await runCli(args, { input, output, errors, terminal: false });
   return { code, output: out(), errors: err() };

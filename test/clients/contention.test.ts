@@ -106,7 +106,8 @@ for (const { name, command, casts } of LIBRARIES) {
       proxy.link.back.disturb({ jitterMs: 20 });
       await using fast = connect(ensemble.addresses);
       await using slow = connect(proxy.address);
-      const [path, [first = "", second = first]] = [`/${cast}`, cast.split("+")];
+      const path = `/${cast}`;
+      const [first = "", second = first] = cast.split("+");
       await Promise.all([fast.create(path), fast.create(`${path}-log`), slow.connected()]);
       if (cast === "count") await new recipes.Counter(fast, path).add(0);
       const member = async (zk: ZooKeeper, role: string): Promise<void> => {

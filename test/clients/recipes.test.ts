@@ -112,7 +112,9 @@ for (const { name, classPath } of SERVERS) {
         const root = await other.create(`/shared-${cacheFirst}`, "0");
         const heard: string[] = [];
         const early = cacheFirst ? await TreeCache.of(zk, root) : null;
-        const [node, events, group] = [followNode(zk, root), zk.watch(root), followGroup(zk, root)];
+        const node = followNode(zk, root);
+        const events = zk.watch(root);
+        const group = followGroup(zk, root);
         await Promise.all([node.next(), events.next(), group.next()]);
         await Promise.all([
           zk.getData(root, () => heard.push("data")),

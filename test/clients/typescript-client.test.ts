@@ -244,7 +244,8 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("candidates lead one after the other, and every client can find out who leads", async () => {
-      const [one, two] = [connect(ensemble.addresses), connect(ensemble.addresses)];
+      const one = connect(ensemble.addresses);
+      const two = connect(ensemble.addresses);
       expect(await currentLeader(zk, "/election")).toBe(null);
       const leadership = await lead(one, "/election", "host one");
       const candidacy = lead(two, "/election", "host two");

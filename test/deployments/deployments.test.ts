@@ -163,7 +163,8 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   });
 
   const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
-  const [PROTECT, CONF] = ["sessionRequireClientSASLAuth=true", "/opt/bitnami/zookeeper/conf"];
+  const PROTECT = "sessionRequireClientSASLAuth=true";
+  const CONF = "/opt/bitnami/zookeeper/conf";
   const cfg = `dataDir=/tmp/data\nclientPort=2181\n${PROTECT}`;
   const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
   const inShell = (script: string) => ({ command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`] });

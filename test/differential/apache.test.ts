@@ -248,7 +248,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
   /** `change` makes the writer ask, and compares what the watcher hears after each request. */
   async function watcherAndWriter() {
     const dialogue = new Dialogue(sides);
-    const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
+    const watcher = await dialogue.connect();
+    const writer = await dialogue.connect();
     const change = async (...requests: op.RawRequest[]): Promise<void> => {
       for (const request of requests) {
         await writer.ask(request);
@@ -306,7 +307,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("setWatches: missed events are sent at once and in order, and the other watches are registered", async () => {
     const dialogue = new Dialogue(sides);
-    const [watcher, writer] = [await dialogue.connect(), await dialogue.connect()];
+    const watcher = await dialogue.connect();
+    const writer = await dialogue.connect();
     for (const request of [op.create("/sw"), op.create("/sw/a"), op.create("/sw/b")]) await writer.ask(request);
     const all = ["/sw", "/sw/a", "/sw/gone"];
     // Relative zxids before and after all txns.
@@ -330,7 +332,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("logins and ACLs", async () => {
     const dialogue = new Dialogue(sides);
-    const [alice, bob] = [await dialogue.connect(), await dialogue.connect()];
+    const alice = await dialogue.connect();
+    const bob = await dialogue.connect();
     await alice.ask(op.auth("digest", "alice:secret"), {}, -4);
     await alice.ask(op.auth("digest", "alice:secret"), {}, -4);
     await alice.ask(op.auth("ip", ""), {}, -4);
@@ -358,7 +361,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("closing a session with requests after closeSession", async () => {
     const dialogue = new Dialogue(sides);
-    const [client, other] = [await dialogue.connect(), await dialogue.connect()];
+    const client = await dialogue.connect();
+    const other = await dialogue.connect();
     await client.ask(op.create("/cl", { flags: 1 }));
     await other.ask(op.exists("/cl", true));
     await client.askAll([op.setData("/cl", "1"), op.getData("/cl"), op.closeSession]);

@@ -64,7 +64,10 @@ async function planFor(last: Zxid, port: number): Promise<string> {
 
 async function plansOf(kind: ServerKind, disk: FakeDisk): Promise<Record<string, string>> {
   await using ensemble = await startEnsemble({
-    ...{ servers: 2, observers: [2], kind, start: false },
+    servers: 2,
+    observers: [2],
+    kind,
+    start: false,
     settings: ["standaloneEnabled=false", "snapshotSizeFactor=0"],
     seed: (dataDir) => {
       mkdirSync(join(dataDir, "version-2"), { recursive: true });

@@ -48,8 +48,18 @@ const trustStore = (store: string, certificate: string, ...options: string[]) =>
   keytool("-importcert", "-file", certificate, "-keystore", store, "-storepass", PASSWORD, ...options);
 const keyStore = (store: string, type: string, ...options: string[]) =>
   keytool(
-    ...["-importkeystore", "-srckeystore", "server.p12", "-srcstorepass", PASSWORD],
-    ...["-destkeystore", store, "-deststorepass", PASSWORD, "-deststoretype", type, ...options],
+    "-importkeystore",
+    "-srckeystore",
+    "server.p12",
+    "-srcstorepass",
+    PASSWORD,
+    "-destkeystore",
+    store,
+    "-deststorepass",
+    PASSWORD,
+    "-deststoretype",
+    type,
+    ...options,
   );
 
 function isAdmitted(port: number, [own, ...chain]: readonly string[]): Promise<boolean> {
@@ -187,7 +197,8 @@ describe.skipIf(!installed)(`whom a server admits${unless(installed, "Apache Zoo
   test("generated chains, in both directions", { timeout: 180_000 }, async () => {
     const chains = await generateChains();
     const lines = [`ssl.keyStore.location=${file("server.pem")}`, `ssl.trustStore.location=${file("generated.pem")}`];
-    const [ours, theirs] = [await admittedBy("zoetrope", lines, chains), await admittedBy("apache", lines, chains)];
+    const ours = await admittedBy("zoetrope", lines, chains);
+    const theirs = await admittedBy("apache", lines, chains);
     expect(ours).toEqual(expect.arrayContaining(["root.authority.admin", "root.authority.namesake", "listed.host"]));
     expect(await reachedBy(file("generated.pem"), chains)).toEqual(ours);
     // See docs/deviations.md.
@@ -216,10 +227,8 @@ describe.skipIf(!installed)(`whom a server admits${unless(installed, "Apache Zoo
       `ssl.${store}.location=${file(name)}`,
       `ssl.${store}.password=${PASSWORD}`,
     ]);
-    const [ours, theirs] = [
-      await admittedBy("zoetrope", [...lines, ...more]),
-      await admittedBy("apache", [...lines, ...more]),
-    ];
+    const ours = await admittedBy("zoetrope", [...lines, ...more]);
+    const theirs = await admittedBy("apache", [...lines, ...more]);
     expect(theirs).toEqual(expect.arrayContaining(ours));
     expect(ours).toEqual(expected);
     // Java lets a trusted certificate sign others, even if it is no authority's (docs/deviations.md).

@@ -53,7 +53,9 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
 
   test("give no vote to a server that lacks a write, also at a second start", async () => {
     await using ensemble = await three();
-    const [loser, keeper, behind] = [ensemble.server(1), ensemble.server(2), ensemble.server(3)];
+    const loser = ensemble.server(1);
+    const keeper = ensemble.server(2);
+    const behind = ensemble.server(3);
     await behind.kill();
     await ensemble.leader();
     await write(loser);

@@ -15,7 +15,8 @@ const zab = (...args: string[]) =>
 const isInstalled = ["3.9.1", "3.9.3", "3.9.4"].every(
   (version) => referenceClassPath !== null && existsSync(join(referenceClassPath, `../../../apache-${version}`)),
 );
-const [LEADS, JOINS] = ["EPOCH_ANNOUNCED,SYNCHRONIZE,SERVING", "FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,ACK"];
+const LEADS = "EPOCH_ANNOUNCED,SYNCHRONIZE,SERVING";
+const JOINS = "FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,ACK";
 
 describe.skipIf(!isInstalled)(`Apache ZooKeeper${unless(isInstalled, "one of 3.9.1, 3.9.3 and 3.9.4")}`, () => {
   test("generated paths find the bugs of 3.9.1", async () => {

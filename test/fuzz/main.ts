@@ -19,12 +19,19 @@ const command = commandLine(
 await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
   const endMs = performance.now() + seconds * 1000;
   let seed = onlySeed ?? Date.now() % 1_000_000;
-  let [runs, requests, longestTurnMs, slowestSeed, failed] = [0, 0, 0, seed, 0];
+  let runs = 0;
+  let requests = 0;
+  let longestTurnMs = 0;
+  let slowestSeed = seed;
+  let failed = 0;
   do {
     const outcome = fuzz(seed, steps);
     runs++;
     requests += outcome.requests;
-    if (outcome.longestTurnMs > longestTurnMs) [longestTurnMs, slowestSeed] = [outcome.longestTurnMs, seed];
+    if (outcome.longestTurnMs > longestTurnMs) {
+      longestTurnMs = outcome.longestTurnMs;
+      slowestSeed = seed;
+    }
     if (outcome.problem !== null) {
       failed++;
       process.stdout.write(

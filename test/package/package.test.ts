@@ -193,7 +193,8 @@ test("the client can be imported where code generation is off", async () => {
 });
 
 test("the client package works alone, has no server, has source maps, and installs a few megabytes", async () => {
-  const [folder, cwd] = [join(place, "client"), join(place, "client-project")];
+  const folder = join(place, "client");
+  const cwd = join(place, "client-project");
   await writeClientPackage(folder);
   expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
   await install(cwd, await pack(folder));

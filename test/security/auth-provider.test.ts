@@ -31,7 +31,8 @@ test("its identities are those of ACLs, also for writes through a follower", asy
     await zk.addAuth("token", token);
     return zk;
   };
-  const [ann, bob] = [await clientWith("t1"), await clientWith("t2")];
+  const ann = await clientWith("t1");
+  const bob = await clientWith("t2");
   await ann.create("/a", "", { acl: [{ perms: 31, scheme: "token", id: "admins" }] });
   await ann.setData("/a", "changed");
   await expect(bob.setData("/a", "")).rejects.toThrow(NoAuth);

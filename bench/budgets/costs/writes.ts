@@ -20,7 +20,8 @@ export const WRITES: readonly Cost[] = [
       client.repeat(100, multi(Array(40_000).fill(check("/a"))));
       await client.answered();
       const names = range(10_000).map((i) => `/a/${i}`);
-      const [make, clear] = [multi(names.map((name) => create(name))), multi(names.map((name) => remove(name)))];
+      const make = multi(names.map((name) => create(name)));
+      const clear = multi(names.map((name) => remove(name)));
       for (const _ of range(20)) client.pipeline([make, clear]);
       await client.answered();
     },

@@ -74,7 +74,9 @@ function plain(value: unknown): Value {
 function eventOf(parsed: unknown, line: number): ForeignEvent | null {
   const map = (parsed as { val?: unknown } | null)?.val ?? parsed;
   const field = (name: string): Value => (map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null);
-  const [process, f, key] = [field(":process"), field(":f"), field(":key")];
+  const process = field(":process");
+  const f = field(":f");
+  const key = field(":key");
   if (printEdn(process) === ":nemesis") return null;
   const type = EVENT_TYPES.find((it) => printEdn(field(":type")) === `:${it}`);
   if (type === undefined || typeof f !== "symbol" || process === null || !isScalar(process) || !isScalar(key))

@@ -50,13 +50,15 @@ export abstract class ForeignModel implements Model {
       [this.high, this.low] = known;
       return;
     }
-    let [high, low] = [typeof this.#state === "string" ? 1 : 2, 3];
+    let high = typeof this.#state === "string" ? 1 : 2;
+    let low = 3;
     const text = String(this.#state);
     for (let at = 0; at < text.length; at++) {
       high = mix(high, text.charCodeAt(at));
       low = mix(low, text.charCodeAt(at) + 1);
     }
-    [this.high, this.low] = [high, low];
+    this.high = high;
+    this.low = low;
     hashes.set(this.#state, [high, low]);
   }
 }

@@ -63,7 +63,8 @@ const ALMOST_EVENT = /(?:^|[-:]\s)\s*\w+\s+:\w+(\s+:|$)/;
 function parseLog(text: string): ForeignEvent[] {
   const isLog = /\bjepsen\.\w+/.test(text);
   return text.split("\n").flatMap((raw, at): ForeignEvent[] => {
-    const [content, line] = [raw.trim(), at + 1];
+    const content = raw.trim();
+    const line = at + 1;
     const [, process, type, f, rest] = EVENT.exec(content) ?? [];
     if (process?.endsWith("nemesis") || /^([;#]|$)/.test(content)) return [];
     if (process === undefined && isLog && !ALMOST_EVENT.test(content)) return [];

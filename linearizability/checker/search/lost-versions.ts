@@ -73,7 +73,9 @@ export class LostVersions {
 
   /** Whether each missing version can be matched with a different lost write that was requested early enough. */
   #canFill({ versions, until, only, writers }: Gaps, version: number): boolean {
-    let [needed, found, at] = [0, 0, 0];
+    let needed = 0;
+    let found = 0;
+    let at = 0;
     for (const [i, missing] of versions.entries()) {
       if (missing <= version || only[i]!.some((lost) => this.#canCome(lost))) continue;
       needed++;

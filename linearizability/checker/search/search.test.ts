@@ -18,7 +18,8 @@ function setData(path: string, data: string) {
 }
 
 function lists(historyWriter: HistoryWriter, children: number) {
-  const [writer, reader] = [historyWriter.actor(1), historyWriter.actor(2)];
+  const writer = historyWriter.actor(1);
+  const reader = historyWriter.actor(2);
   historyWriter.answer(historyWriter.ask(writer, create("/set", "", "persistent")));
   for (let i = 0; i < children; i++)
     historyWriter.answer(historyWriter.ask(writer, create(`/set/${i}`, "", "persistent")));

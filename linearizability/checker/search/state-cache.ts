@@ -23,7 +23,10 @@ export class StateCache {
     const words = new Uint32Array(slots * WIDTH);
     const old = this.#words;
     for (let at = 0; at < old.length; at += WIDTH) {
-      const [a, b, c, d] = [old[at]!, old[at + 1]!, old[at + 2]!, old[at + 3]!];
+      const a = old[at]!;
+      const b = old[at + 1]!;
+      const c = old[at + 2]!;
+      const d = old[at + 3]!;
       if ((a | b | c | d) !== 0) insert(words, slots, a, b, c, d);
     }
     this.#slots = slots;
@@ -35,7 +38,10 @@ function insert(words: Uint32Array, slots: number, a: number, b: number, c: numb
   const mask = slots - 1;
   for (let slot = (a ^ c) & mask; ; slot = (slot + 1) & mask) {
     const at = slot * WIDTH;
-    const [w, x, y, z] = [words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!];
+    const w = words[at]!;
+    const x = words[at + 1]!;
+    const y = words[at + 2]!;
+    const z = words[at + 3]!;
     if ((w | x | y | z) === 0) {
       words[at] = a;
       words[at + 1] = b;

@@ -258,13 +258,15 @@ export class Search {
   }
 
   #unlink(node: number): void {
-    const [before, after] = [this.#previous[node]!, this.#next[node]!];
+    const before = this.#previous[node]!;
+    const after = this.#next[node]!;
     this.#next[before] = after;
     if (after >= 0) this.#previous[after] = before;
   }
 
   #relink(node: number): void {
-    const [before, after] = [this.#previous[node]!, this.#next[node]!];
+    const before = this.#previous[node]!;
+    const after = this.#next[node]!;
     this.#next[before] = node;
     if (after >= 0) this.#previous[after] = node;
   }

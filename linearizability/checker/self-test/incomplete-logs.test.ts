@@ -31,7 +31,8 @@ interface Told {
  */
 function story({ newEpoch = 0, backAt = 0 } = {}): Told {
   const writer = new HistoryWriter();
-  const [one, two] = [writer.actor(1), writer.actor(2)];
+  const one = writer.actor(1);
+  const two = writer.actor(2);
   const answered: Asking[] = [];
   const ask = (...[actor, asked]: Parameters<HistoryWriter["ask"]>): void => {
     answered.push(writer.ask(actor, asked));

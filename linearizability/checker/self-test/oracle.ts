@@ -50,10 +50,8 @@ export function hasWitness(history: History, fates: ReadonlyMap<number, number> 
   const isLogged = ({ op, unknown, update, zxid }: Item): boolean => unknown || !update || fates?.get(op) === zxid;
   if (fates !== null && !items.every(isLogged)) return false;
   const unknown = items.filter((item) => item.unknown);
-  const [from, to] = [
-    Math.min(...items.map(({ zxid }) => zxid || 2 ** 33)),
-    Math.max(...items.map(({ zxid }) => zxid)),
-  ];
+  const from = Math.min(...items.map(({ zxid }) => zxid || 2 ** 33));
+  const to = Math.max(...items.map(({ zxid }) => zxid));
   const assign = (at: number): boolean => {
     const item = unknown[at];
     if (item === undefined)
@@ -171,7 +169,9 @@ class TinyTree {
   #nodes = new Map(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"].map((path) => [path, newNode("", 0)]));
 
   run(operations: Operations, i: number, zxid: number | null): Told {
-    const [path, version, at] = [operations.path[i]!, operations.version[i]!, zxid ?? 0];
+    const path = operations.path[i]!;
+    const version = operations.version[i]!;
+    const at = zxid ?? 0;
     switch (operations.op[i]!) {
       case Op.create:
         return this.#create(path, operations.data[i]!, MODES[operations.mode[i]!]!, at);

@@ -94,10 +94,8 @@ const ALTERATIONS: readonly ((answer: Answer, lines: Line[], random: Random) => 
       ({ kind }, index) => index > at && (kind === "ok" || kind === "fail" || kind === "invoke"),
     );
     if (other < 0) return false;
-    const [one, two] = [
-      lines[at] as unknown as Loose & { proc: number },
-      lines[other] as unknown as Loose & { proc: number },
-    ];
+    const one = lines[at] as unknown as Loose & { proc: number };
+    const two = lines[other] as unknown as Loose & { proc: number };
     if (one.proc === two.proc) return false;
     [one.t, two.t] = [two.t, one.t];
     lines[at] = two as unknown as Line;

@@ -23,7 +23,8 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function story(): HistoryWriter {
   const writer = new HistoryWriter();
-  const [one, two] = [writer.actor(1), writer.actor(2)];
+  const one = writer.actor(1);
+  const two = writer.actor(2);
   writer.answer(writer.ask(one, create("/a", "0", "persistent")));
   writer.answer(writer.ask(two, create("/e", "1", "ephemeral")));
   writer.answer(writer.ask(one, { op: "setData", args: { path: "/a", data: "x", version: -1 } }));

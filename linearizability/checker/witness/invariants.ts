@@ -64,7 +64,8 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
 /** The last and the first operation of a shortest run of `ops` that still `fails`. */
 function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boolean): number[] {
   const least = (most: number, suffices: (count: number) => boolean): number => {
-    let [low, high] = [1, most];
+    let low = 1;
+    let high = most;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (suffices(middle)) high = middle;

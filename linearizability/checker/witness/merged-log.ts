@@ -238,7 +238,8 @@ function sameEntry(a: ServerLog, i: number, b: ServerLog, j: number): boolean {
 }
 
 function fork(a: ServerLog, i: number, b: ServerLog, j: number, zxid: number, findings: Findings): void {
-  const [one, other] = [decodeTxn(entryAt(a, i)), decodeTxn(entryAt(b, j))];
+  const one = decodeTxn(entryAt(a, i));
+  const other = decodeTxn(entryAt(b, j));
   // Apache turns the other parts of a failed multi into errors when it applies it, which may be before it has logged it.
   if (isFailedMulti(one) && isFailedMulti(other) && one.sessionId === other.sessionId && one.cxid === other.cxid)
     return;
@@ -312,7 +313,8 @@ function gapsOf(covered: readonly Coverage[], zxids: Float64Array, answered: (up
   const isBeginning = ({ log }: Coverage): boolean => log.startsEmpty && log.zxids[0] === zxids[0];
   if (zxids.length > 0 && !covered.some(isBeginning)) gaps.push({ before: -1, certain: -1, next: zxids[0]! });
   for (let i = 1; i < zxids.length; i++) {
-    const [before, next] = [zxids[i - 1]!, zxids[i]!];
+    const before = zxids[i - 1]!;
+    const next = zxids[i]!;
     if (next === before + 1 || covered.some((coverage) => coverage.joins(before, next))) continue;
     const endOfEpoch = epochOf(before as Zxid) !== epochOf(next as Zxid);
     gaps.push({ before, certain: endOfEpoch ? Math.min(before, answered(before)) : before, next });

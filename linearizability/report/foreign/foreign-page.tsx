@@ -99,7 +99,8 @@ function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: Foreig
   const ops = own.map((one): LanesData["ops"][number] => {
     const lane = processes.indexOf(one.process);
     const isOpen = one.end === Number.POSITIVE_INFINITY;
-    const [from, to] = [one.line * LINE_US, one.endLine * LINE_US];
+    const from = one.line * LINE_US;
+    const to = one.endLine * LINE_US;
     const row = rows.take(lane, from, isOpen ? one.end : to);
     const words = `${describeRequest(one)} ${describeAnswer(one)}`;
     return [lane, row, from, isOpen ? -1 : to, Outcome[one.outcome], 0, few.has(one.line) ? 1 : 0, words];

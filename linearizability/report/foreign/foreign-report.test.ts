@@ -108,7 +108,8 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
     const outcome = isLost ? "info" : "ok";
     const happens = !isLost || random.chance(0.5);
     const text = random.chance(0.5) ? `[${moment}]` : random.pick(["a", "ab", "b", ""]);
-    const [from, to] = [random.below(3), random.below(3)];
+    const from = random.below(3);
+    const to = random.below(3);
     switch (random.pick(model === "register" ? ["read", "write", "cas", "cas"] : ["get", "put", "append", "append"])) {
       case "read":
         add(moment, "read", null, "ok", state);

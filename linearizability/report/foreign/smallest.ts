@@ -46,7 +46,8 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
 function firstWrong(operations: readonly ForeignOperation[], model: ModelName): readonly ForeignOperation[] {
   const ends = operations.map(({ end }) => end).filter((end) => end !== Number.POSITIVE_INFINITY);
   ends.sort((a, b) => a - b);
-  let [from, to] = [0, ends.length - 1];
+  let from = 0;
+  let to = ends.length - 1;
   while (from < to) {
     const middle = (from + to) >> 1;
     if (searchOf(until(operations, ends[middle]!), model).run(BUDGET) === "invalid") to = middle;

@@ -151,7 +151,9 @@ export class Conversation {
 
   #requested(frame: JuteReader): void {
     const { facts, ledger, server, connection } = this.place;
-    const [bytes, xid, type] = [frame.remaining, frame.int(), frame.int()];
+    const bytes = frame.remaining;
+    const xid = frame.int();
+    const type = frame.int();
     const request = readRequest(type, frame);
     const caller =
       request?.type === OpCode.auth ? loggedIn(this.#callers.received, request, facts.config) : this.#callers.received;

@@ -118,7 +118,8 @@ export class Files {
   #checkMark(): void {
     const bytes = this.#disk.files("snap").get(COMMIT_MARK_FILE);
     const { verdict, clock, quietSinceMs } = this.#facts;
-    const [mark, { zxid }] = [bytes === undefined ? 0 : markIn(bytes), this.#ledger.committed];
+    const mark = bytes === undefined ? 0 : markIn(bytes);
+    const { zxid } = this.#ledger.committed;
     const isDue = quietSinceMs < this.#appliedMs && this.#appliedMs + MARK_AGE_MS < clock.nowMs;
     const isTrue = mark <= 0 || this.#ledger.at(mark)?.isCommitted === true;
     verdict.require(

@@ -9,7 +9,8 @@ export class Frames {
   *of(chunk: Buffer, mostBytes: number): Generator<JuteReader> {
     this.#rest = Buffer.concat([this.#rest, chunk]);
     while (this.#rest.length >= 4) {
-      const [bytes, length] = [this.#rest, this.#rest.readInt32BE()];
+      const bytes = this.#rest;
+      const length = this.#rest.readInt32BE();
       this.isBroken = length < 8 || length > mostBytes;
       if (this.isBroken || bytes.length < 4 + length) return;
       this.#rest = bytes.subarray(4 + length);

@@ -76,7 +76,8 @@ export class Handshake {
   sent(frame: JuteReader): void {
     const { facts, ledger, process, server, connection, isOneTooMany } = this.#place;
     const { verdict, config } = facts;
-    const [request, response] = [this.request!, ConnectResponse.read(frame)];
+    const request = this.request!;
+    const response = ConnectResponse.read(frame);
     const { sessionId, timeOut, readOnly, passwd } = response;
     const told = () =>
       `s${server} answers ${shown({ ...request, passwd: "…" })} on connection ${connection} with ${shown({ sessionId, timeOut, readOnly })}`;
@@ -106,7 +107,10 @@ export class Handshake {
         ? "it was opened with a shorter timeout"
         : null) ??
       difference(response, {
-        ...{ sessionId: session!.id, passwd: session!.password, timeOut: this.timeoutMs, protocolVersion: 0 },
+        sessionId: session!.id,
+        passwd: session!.password,
+        timeOut: this.timeoutMs,
+        protocolVersion: 0,
         readOnly: request.readOnly && config.readOnlyModeEnabled && readOnly,
       });
     verdict.require("HandshakeFollowsModel", wrong === null, () => `${told()}, and ${wrong}`);

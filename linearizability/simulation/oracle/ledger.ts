@@ -42,7 +42,13 @@ export class Ledger {
   /** The ensemble is set up with an empty tree at this zxid. */
   begin(zxid: number): Version {
     const first: Version = {
-      ...{ ...refused(new ZnodeTree(), 0), zxid, txn: null, previous: null, next: null, calls: [], isCommitted: true },
+      ...refused(new ZnodeTree(), 0),
+      zxid,
+      txn: null,
+      previous: null,
+      next: null,
+      calls: [],
+      isCommitted: true,
       leader: 0,
       closedSessions: new Set(),
       quota: { changedAt: 0, uncountedAt: 0 },
@@ -72,7 +78,14 @@ export class Ledger {
     const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS)) ? zxid : previous.quota.changedAt;
     const { closedSessions } = previous;
     this.latest = {
-      ...{ ...expectation, zxid, txn, previous, calls, next: null, isCommitted: false, leader: proposer.id },
+      ...expectation,
+      zxid,
+      txn,
+      previous,
+      calls,
+      next: null,
+      isCommitted: false,
+      leader: proposer.id,
       closedSessions: type === OpCode.closeSession ? new Set([...closedSessions, sessionId]) : closedSessions,
       quota: { changedAt, uncountedAt: proposer.appliedZxid < changedAt ? zxid : previous.quota.uncountedAt },
     };

@@ -108,7 +108,8 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
   }
   if ("type" in expected && Reflect.get(actual, "type") !== expected.type) return differs();
   for (const key in expected) {
-    const [found, wanted] = [Reflect.get(actual, key), Reflect.get(expected, key)];
+    const found = Reflect.get(actual, key);
+    const wanted = Reflect.get(expected, key);
     const inner = found === wanted ? null : difference(found, wanted, `${field}.${key}`);
     if (inner !== null) return inner;
   }

@@ -206,7 +206,11 @@ export class Oracle implements Facts {
     const { conversations } = watched;
     const { maxClientCnxns } = this.config;
     const conversation = new Conversation({
-      ...{ facts: this, ledger: this.ledger, server, process: watched.server, connection },
+      facts: this,
+      ledger: this.ledger,
+      server,
+      process: watched.server,
+      connection,
       isOneTooMany: maxClientCnxns > 0 && conversations.size >= maxClientCnxns,
       synced: (call, zxid) => this.#synced(call, zxid),
     });

@@ -12,12 +12,15 @@ import { difference } from "./messages.ts";
 
 /** The first difference at this path; null if there is none. */
 export function nodeDifference({ tree }: Database, model: ZnodeTree, path: string): string | null {
-  const [node, expected] = [tree.get(path), model.nodes.get(path)];
+  const node = tree.get(path);
+  const expected = model.nodes.get(path);
   if (path === CONFIG_PATH || node === expected) return null;
   if (node === undefined || expected === undefined) return `${path} ${expected ? "is missing" : "exists"}`;
   const found = Object.assign(tree.stat(node), {
-    ...{ data: textOf(tree.data(node)), acl: tree.acl(node) },
-    ...{ children: tree.numChildren(node), owner: tree.ephemeralOwner(node) },
+    data: textOf(tree.data(node)),
+    acl: tree.acl(node),
+    children: tree.numChildren(node),
+    owner: tree.ephemeralOwner(node),
   });
   const wrong = difference(found, { ...expected, children: expected.children.size, owner: storedOwner(expected) });
   return wrong && `of ${path}, ${wrong}`;
@@ -59,30 +62,33 @@ export function monitoringDifference(
   const listed = (word: string) => ask(word).match(/(?<=^\t?)\/.*$/gm) ?? [];
   return difference(
     {
-      ...{
-        mntr: Object.fromEntries(metrics),
-        srvr: { zxid: /^Zxid: (.*)/m.exec(ask("srvr"))?.[1] },
-        isro: ask("isro"),
-      },
-      ...{ dump: listed("dump"), wchc: listed("wchc"), wchp: listed("wchp"), wchs: ask("wchs") },
+      mntr: Object.fromEntries(metrics),
+      srvr: { zxid: /^Zxid: (.*)/m.exec(ask("srvr"))?.[1] },
+      isro: ask("isro"),
+      dump: listed("dump"),
+      wchc: listed("wchc"),
+      wchp: listed("wchp"),
+      wchs: ask("wchs"),
       cons: ask("cons").match(/(?<=sid=)\w+/g) ?? [],
     },
     {
       mntr: {
         // Apache counts the root twice.
-        ...{ znode_count: nodes.size + 1, ephemerals_count: ephemerals.length, global_sessions: sessions.size },
+        znode_count: nodes.size + 1,
+        ephemerals_count: ephemerals.length,
+        global_sessions: sessions.size,
         approximate_data_size: sizes.reduce((a, b) => a + b),
         watch_count: ofData.flat().length + watched("children", "persistent").flat().length,
-        ...{ num_alive_connections: conversations.length, outstanding_requests: 0, digest_mismatches_count: 0 },
+        num_alive_connections: conversations.length,
+        outstanding_requests: 0,
+        digest_mismatches_count: 0,
         ...(server.view.mode() === "leader" && { synced_followers: voters - 1 }),
       },
-      ...{
-        srvr: { zxid: hex(Math.max(version.zxid, epochZxid)) },
-        isro: "rw",
-        dump: ephemerals,
-        wchc: ofData.flat(),
-        wchp: paths,
-      },
+      srvr: { zxid: hex(Math.max(version.zxid, epochZxid)) },
+      isro: "rw",
+      dump: ephemerals,
+      wchc: ofData.flat(),
+      wchp: paths,
       wchs: `${ofData.filter((own) => own.length > 0).length} connections watching ${paths.length} paths\nTotal watches:${ofData.flat().length}\n`,
       cons: conversations.flatMap(({ handshake: { session } }) =>
         session === null ? [] : [formatSessionId(session.id)],

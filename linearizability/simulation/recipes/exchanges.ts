@@ -107,8 +107,10 @@ export function queueModel(stage: Stage): RecipeModel {
 
 /** A counter, and `update` of a list. */
 export function counterModel(stage: Stage): RecipeModel {
-  const [additions, appends] = [new Ledger(stage), new Ledger(stage)];
-  const [counter, list] = [`${PATH}/counter`, `${PATH}/list`];
+  const additions = new Ledger(stage);
+  const appends = new Ledger(stage);
+  const counter = `${PATH}/counter`;
+  const list = `${PATH}/list`;
   const results = new Set<number>();
   return {
     use({ zk }, choice, timeoutMs) {
@@ -141,12 +143,19 @@ export function counterModel(stage: Stage): RecipeModel {
 
 export function gateModel(stage: Stage): RecipeModel {
   /** Whether the gate is closed for certain, and the number of opens so far. An open of unknown outcome never ends. */
-  let [isClosed, opens, opening, passing] = [false, 0, 0, 0];
+  let isClosed = false;
+  let opens = 0;
+  let opening = 0;
+  let passing = 0;
   return {
     use({ zk }, choice, timeoutMs) {
-      const [wasClosed, opensBefore, wasOpening] = [isClosed, opens, opening > 0];
+      const wasClosed = isClosed;
+      const opensBefore = opens;
+      const wasOpening = opening > 0;
       if (choice % 5 === 0) {
-        [isClosed, opens, opening] = [false, opens + 1, opening + 1];
+        isClosed = false;
+        opens = opens + 1;
+        opening = opening + 1;
         const failed = (unknown: boolean) => unknown || opening--;
         stage.call(zk, timeoutMs, (options) => openBarrier(zk, PATH, options), {
           done: () => opening--,
@@ -182,7 +191,9 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
   /** For each member between entering and leaving: whether it still has the session in which it entered. */
   const inside = new Set<() => boolean>();
   const leftEarly: (() => boolean)[] = [];
-  let [arrivals, entering, leaving] = [0, 0, 0];
+  let arrivals = 0;
+  let entering = 0;
+  let leaving = 0;
   return {
     use({ zk }, _, timeoutMs) {
       arrivals++;
@@ -190,7 +201,8 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
       stage.call(zk, timeoutMs, (options) => enterBarrier(zk, PATH, MEMBERS, options), {
         failed: () => entering--,
         done(membership) {
-          const [session, earlier] = [zk.sessionId, [...inside]];
+          const session = zk.sessionId;
+          const earlier = [...inside];
           const isAlive = () => zk.sessionId === session && !zk.ended.aborted;
           entering--;
           stage.note("an entry");

@@ -24,7 +24,8 @@ import { type GuardedClient, guardedClient } from "../../../src/client/recipes/l
 import { unless } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
-const [A, B] = [`${HOME}/a/lock`, `${HOME}/b`] as const;
+const A = `${HOME}/a/lock`;
+const B = `${HOME}/b`;
 
 interface Holder {
   readonly path: string;

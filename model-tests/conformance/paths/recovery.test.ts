@@ -82,7 +82,8 @@ function* stories(): Generator<DiskStory> {
           for (const truncateTo of [null, 2 as Zxid, 4 as Zxid])
             for (const epochFiles of [true, false])
               for (const flags of [0, 1, 2, 3]) {
-                const [autoCreate, trustEmptySnapshot] = [(flags & 1) === 0, (flags & 2) !== 0];
+                const autoCreate = (flags & 1) === 0;
+                const trustEmptySnapshot = (flags & 2) !== 0;
                 const story = { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot };
                 for (const repair of ["impossible", "possible", "now"] as const)
                   if (isTold({ ...story, repair })) yield { ...story, repair };

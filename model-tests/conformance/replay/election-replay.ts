@@ -57,7 +57,8 @@ export class ElectionReplay {
   /** @returns why real servers cannot do this */
   #perform(action: number, state: ElectionState): string | null {
     const { kind, server, other } = actionOf(action);
-    const [id, peer] = [server + 1, other + 1];
+    const id = server + 1;
+    const peer = other + 1;
     const voter = this.#voters[server] ?? null;
     if (kind === "Start") {
       this.#hangUp(id);

@@ -37,7 +37,8 @@ export function differences<State>(
     const { tree, durable, window } = (state as ZabState).view.servers[index] as ServerView;
     const compareExtent = (what: string, real: Extent | null, modelled: History | null): void => {
       if (modelled === null) return;
-      const [ours, theirs] = [textOf(real), textOf({ last: lastOf(modelled, real), txns: modelled.length })];
+      const ours = textOf(real);
+      const theirs = textOf({ last: lastOf(modelled, real), txns: modelled.length });
       if (ours !== theirs) found.push(`${name}'s ${what} is ${ours}, not ${theirs}`);
     };
     compareExtent("tree", member.tree, tree);

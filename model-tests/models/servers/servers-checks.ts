@@ -52,7 +52,12 @@ export const ANY_FAULT: ServersBounds = {
       faults: [
         ...IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), freeze(id, SHORT_MS), freeze(id, LONG_MS)]),
         ...IDS.flatMap((id) => [stallDisk(id, LONG_MS), partition([`s${id}`], LONG_MS), stop(id)]),
-        ...[reset("s1", "s3"), reset("s2", "s3"), reset("A", "s1"), giveUp("A"), transfer(1), transfer(2)],
+        reset("s1", "s3"),
+        reset("s2", "s3"),
+        reset("A", "s1"),
+        giveUp("A"),
+        transfer(1),
+        transfer(2),
       ],
     },
   ],

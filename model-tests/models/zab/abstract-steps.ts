@@ -79,7 +79,10 @@ export class AbstractSteps {
     const { quorum } = servers.setting;
     this.#servers = servers;
     this.#world = interpret({
-      ...{ servers: quorum.voters, histories: this.#histories, timeoutsMs: [], expiries: new Map() },
+      servers: quorum.voters,
+      histories: this.#histories,
+      timeoutsMs: [],
+      expiries: new Map(),
       isQuorum: (set) => isQuorum(quorum, (id) => isIn(id, set)),
     });
   }
@@ -98,11 +101,9 @@ export class AbstractSteps {
     if (known !== -1) return known;
     const cells = this.#states.get(id);
     if (typeof cells === "string") return id;
-    const [before, event, after] = [
-      machine.snapshots.get(local),
-      machine.events.get(eventId),
-      machine.snapshots.get(machine.next(transition)),
-    ];
+    const before = machine.snapshots.get(local);
+    const event = machine.events.get(eventId);
+    const after = machine.snapshots.get(machine.next(transition));
     this.#calls[transition] ??= [...this.#callsOf(before, event, after, machine.outputs(transition))];
     const state = new State(this.#world, cells);
     let failure: string | null = null;
@@ -135,7 +136,8 @@ export class AbstractSteps {
     after: ServerState,
     outputs: readonly ServerOutput[],
   ): Generator<Call> {
-    const [from, to] = [this.#pathOf(before), this.#pathOf(after)];
+    const from = this.#pathOf(before);
+    const to = this.#pathOf(after);
     const e = (after.peer.context as PeerContext).newEpoch;
     const tree = this.#numberOf(after.tree);
     const durable = this.#durableOf(after);

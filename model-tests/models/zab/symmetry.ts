@@ -57,7 +57,8 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
       into[at.ghost] = words[at.ghost] as number;
       into[at.budget] = words[at.budget] as number;
       if (world.abstract === null) return;
-      const [known, id] = [abstractStates[permutation]!, words[at.width]!];
+      const known = abstractStates[permutation]!;
+      const id = words[at.width]!;
       known[id] ??= world.abstract.renamed(id, renames[permutation]!);
       into[at.width] = known[id];
     },

@@ -101,7 +101,8 @@ describe("a backup", () => {
   });
 
   test("is not continued with the history of a different ensemble", async () => {
-    const [one, other] = [StorageHarness.fresh(), StorageHarness.fresh()];
+    const one = StorageHarness.fresh();
+    const other = StorageHarness.fresh();
     one.logDurably(1, 5);
     const { disk, pass } = backupOf(one);
     await pass();

@@ -25,7 +25,8 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
       continue;
     }
     const what: string[] = [];
-    const [data, otherData] = [first.data(node), second.data(other)];
+    const data = first.data(node);
+    const otherData = second.data(other);
     const isSame = data === null || otherData === null ? data === otherData : data.equals(otherData);
     if (!isSame && !isOwnConfiguration(first, path) && !isOwnConfiguration(second, path)) what.push("data");
     if (!isSameAcl(first.acl(node), second.acl(other))) what.push("ACL");

@@ -150,7 +150,10 @@ export class DataDirectory {
     await this.walk(logs.slice(from), ({ zxid, entry }) => {
       const ms = timeOfEntry(entry);
       if (ms > timeMs) next = zxid;
-      else [last, lastMs] = [zxid, ms];
+      else {
+        last = zxid;
+        lastMs = ms;
+      }
       return next === NO_ZXID;
     });
     if (next !== NO_ZXID && !isGap(await this.snapshots(), last, next)) return last;

@@ -13,8 +13,10 @@ export const bitnami: Image = {
 
   setUp(variables) {
     const { get, isOn, list } = readerOf(variables);
-    const [hasLogins, hasQuorumLogins] = [isOn("ZOO_ENABLE_AUTH"), isOn("ZOO_ENABLE_QUORUM_AUTH")];
-    const [hasTls, hasQuorumTls] = [isOn("ZOO_TLS_CLIENT_ENABLE"), isOn("ZOO_TLS_QUORUM_ENABLE")];
+    const hasLogins = isOn("ZOO_ENABLE_AUTH");
+    const hasQuorumLogins = isOn("ZOO_ENABLE_QUORUM_AUTH");
+    const hasTls = isOn("ZOO_TLS_CLIENT_ENABLE");
+    const hasQuorumTls = isOn("ZOO_TLS_QUORUM_ENABLE");
     const admitsAll = isOn("ALLOW_ANONYMOUS_LOGIN");
     if (!hasLogins && !admitsAll)
       throw refusal("Set ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes to let everybody in.");
@@ -35,16 +37,19 @@ export const bitnami: Image = {
       ]),
     ];
     const usersOf = (prefix: string, isNeeded: boolean) => {
-      const [names, passwords] = [list(`${prefix}_USERS`), list(`${prefix}_PASSWORDS`)];
+      const names = list(`${prefix}_USERS`);
+      const passwords = list(`${prefix}_PASSWORDS`);
       if (isNeeded && (names.length === 0 || names.length !== passwords.length))
         throw refusal(
           `${prefix}_USERS must name users, and ${prefix}_PASSWORDS must have a password for each of them.`,
         );
       return new Map(names.map((name, at) => [name, passwords[at]!]));
     };
-    const [users, servesPeers] = [usersOf("ZOO_SERVER", hasLogins), usersOf("ZOO_QUORUM_SERVER", hasQuorumLogins)];
+    const users = usersOf("ZOO_SERVER", hasLogins);
+    const servesPeers = usersOf("ZOO_QUORUM_SERVER", hasQuorumLogins);
     const loginOf = (prefix: string) => ({ username: get(`${prefix}_USER`), password: get(`${prefix}_PASSWORD`) });
-    const [client, learner] = [loginOf("ZOO_CLIENT"), loginOf("ZOO_QUORUM_LEARNER")];
+    const client = loginOf("ZOO_CLIENT");
+    const learner = loginOf("ZOO_QUORUM_LEARNER");
     const listed = (some: typeof users) =>
       Object.fromEntries([...some].map(([name, password]) => [`user_${name}`, password]));
     const jaas = [
@@ -114,7 +119,8 @@ export const bitnami: Image = {
 function readerOf(variables: Variables) {
   /** NAME_FILE names a file with the value. */
   const get = (name: string): string | undefined => {
-    const [value, file] = [variables.get(name), variables.get(`${name}_FILE`)];
+    const value = variables.get(name);
+    const file = variables.get(`${name}_FILE`);
     return file === undefined ? value : readText(file, `file of ${name}_FILE`).trim() || undefined;
   };
   const isOn = (name: string, byDefault = false): boolean => {

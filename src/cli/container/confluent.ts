@@ -15,14 +15,13 @@ const squeezed = (name: string): string => name.replace(/[._]/g, "").toLowerCase
 const KEYS = new Map([
   ...[
     ...KEY_NAMES.filter((key) => !/^data(Log)?Dir$/.test(key)),
-    ...[
-      "ssl.authProvider",
-      "ssl.context.supplier.class",
-      "ssl.quorum.context.supplier.class",
-      "ssl.ocsp",
-      "ssl.quorum.ocsp",
-    ],
-    ...["serverCnxnFactory", "requireClientAuthScheme"],
+    "ssl.authProvider",
+    "ssl.context.supplier.class",
+    "ssl.quorum.context.supplier.class",
+    "ssl.ocsp",
+    "ssl.quorum.ocsp",
+    "serverCnxnFactory",
+    "requireClientAuthScheme",
   ].map((key) => [squeezed(key), key] as const),
   // So the original spells them.
   ["sslocps", "ssl.ocsp"],

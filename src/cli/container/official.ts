@@ -20,7 +20,8 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
         if (key === undefined) throw refusal(`ZOO_${name} must consist of words like key=value, separated by blanks.`);
         return [key, value] as const;
       });
-    const [servers, extra] = [linesOf("SERVERS"), linesOf("CFG_EXTRA")];
+    const servers = linesOf("SERVERS");
+    const extra = linesOf("CFG_EXTRA");
     if (servers.length > 0 && !servers.some(([key]) => key.startsWith("server.")))
       throw refusal("ZOO_SERVERS must have words like server.1=zoo1:2888:3888;2181.");
     const myid = get("MY_ID") ?? "1";

@@ -181,7 +181,8 @@ export function leaderlessOf(lives: readonly Life[], incidents: readonly Inciden
       if (chart !== "peer" || isChangeOfMaster(step)) continue;
       if (!peerStates.matches(from, "leading.broadcast") && event.type === "LEADER_LOST") lostMs ??= atMs;
       if (!peerStates.hasTag(to, "established") || lostMs === null) continue;
-      const [fromMs, toMs] = [lostMs, atMs];
+      const fromMs = lostMs;
+      const toMs = atMs;
       lostMs = null;
       const isTold = incidents.some(
         (incident) =>

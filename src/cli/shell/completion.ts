@@ -42,7 +42,8 @@ async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promis
 
 /** A node may have a million children: then only what their paths have in common, or the first and the last ones. */
 function shortened(sorted: string[], word: string): string[] {
-  const [first, last] = [sorted[0], sorted.at(-1)];
+  const first = sorted[0];
+  const last = sorted.at(-1);
   if (sorted.length <= MOST_LISTED || first === undefined || last === undefined) return sorted;
   let length = 0;
   while (length < first.length && first[length] === last[length]) length++;

@@ -65,7 +65,8 @@ describe("opening a session", () => {
 
   test("requests made before there is a connection are sent after the handshake, in one write", async () => {
     const world = new ScriptedClientWorld("a:1");
-    const [first, second] = [world.zk.getData("/x"), world.zk.create("/y", "why")];
+    const first = world.zk.getData("/x");
+    const second = world.zk.create("/y", "why");
     world.endTurn();
     world.serve();
     const requests = world.sent();

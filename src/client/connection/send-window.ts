@@ -52,8 +52,10 @@ export class SendWindow {
    */
   pass(bytes: Buffer, urgentXid?: number): Buffer {
     if (this.#users === 0 && !this.holdsBack) return bytes;
-    if (this.#sentMs.size === 0 && !this.holdsBack)
-      [this.#size, this.#fastestMs] = [SMALLEST, Number.POSITIVE_INFINITY];
+    if (this.#sentMs.size === 0 && !this.holdsBack) {
+      this.#size = SMALLEST;
+      this.#fastestMs = Number.POSITIVE_INFINITY;
+    }
     const passed: Buffer[] = [];
     this.#release(passed);
     for (const frame of framesByXid(bytes).values()) {

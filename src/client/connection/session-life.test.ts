@@ -14,7 +14,8 @@ import {
 
 test("a watch loop yields every change, and an event that signals possible gaps after a lost connection", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/a": "0" } });
-  const [zk, other] = [ensemble.connect(), ensemble.connect()];
+  const zk = ensemble.connect();
+  const other = ensemble.connect();
   const values: string[] = [];
   const loop = (async () => {
     for await (const _ of zk.watch("/a")) {
@@ -172,7 +173,8 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   await ensemble.advance(7999);
   expect(states).toEqual(["SyncConnected", "Disconnected"]);
   const patient = zk.with({ retry: true });
-  const [read, write] = [patient.get("/own"), patient.setData("/own", "2").catch((error) => error)];
+  const read = patient.get("/own");
+  const write = patient.setData("/own", "2").catch((error) => error);
   const update = patient.update("/own", () => "3").catch((error) => error);
   await ensemble.advance(1);
   expect(states.at(-1)).toBe("Expired");
@@ -224,7 +226,8 @@ test("a write that was sent says that its outcome is unknown", async (t) => {
 
 test("a linearizable read sees what another server has acknowledged", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/a": "old" } });
-  const [leader, follower] = [ensemble.leader!, (ensemble.leader! % 3) + 1];
+  const leader = ensemble.leader!;
+  const follower = (ensemble.leader! % 3) + 1;
   const [writer, reader] = [leader, follower].map((id) => connect(ensemble.connectString.split(",")[id - 1]!));
   await reader!.sync("/");
   ensemble.partition(

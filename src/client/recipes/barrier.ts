@@ -123,7 +123,8 @@ class Member {
   }
 
   async leave(call: Limit): Promise<void> {
-    const [zk, path] = [this.#zk, this.#path];
+    const zk = this.#zk;
+    const path = this.#path;
     await call.race(this.remove(), path);
     const haveLeft = async (operations: Operations) => {
       const { ready, inside } = await this.#look(operations);

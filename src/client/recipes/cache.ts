@@ -187,7 +187,8 @@ export class TreeCache implements AsyncDisposable {
       this.#tell({ type: "removed", path, node });
     }
     for (const path of paths) {
-      const [before, node] = [this.#nodes.get(path) ?? null, read.get(path) ?? null];
+      const before = this.#nodes.get(path) ?? null;
+      const node = read.get(path) ?? null;
       if (node === null || isSame(before, node) || (path !== this.#root && !this.#nodes.has(parentOf(path)))) continue;
       this.#nodes.set(path, node);
       this.#tell({ type: before === null ? "added" : "changed", path, node });

@@ -73,7 +73,8 @@ export function leaveSilentServers(zk: ZooKeeper): () => void {
   const { core } = zk;
   // Rounded to the nearest step.
   const overdueMs = latest.get(zk)!.sentMs + (OVERDUE_STEPS - 0.5) * stepMs(zk);
-  let [seen, steps] = [core.progress, 0];
+  let seen = core.progress;
+  let steps = 0;
   const look = (): void => {
     stop = zk.after(stepMs(zk), look);
     steps = core.progress === seen ? steps + 1 : 0;

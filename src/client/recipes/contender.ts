@@ -207,7 +207,8 @@ class Contender {
   }
 
   async #remove(limit: Limit): Promise<ContenderEvent> {
-    const [zk, { path }] = [this.#zk, this.#contest];
+    const zk = this.#zk;
+    const { path } = this.#contest;
     const known = this.#creates === 1 ? this.#nodes.map((node) => ({ type: "delete", path: node }) as const) : [];
     this.#nodes = [];
     if (this.#creates === 0) return { type: "NODES_REMOVED" };
@@ -224,7 +225,9 @@ class Contender {
   }
 
   async #awaitTurn(limit: Limit): Promise<ContenderEvent> {
-    const [zk, contest, own] = [this.#zk, this.#contest, this.#nodes.map(nameOf)];
+    const zk = this.#zk;
+    const contest = this.#contest;
+    const own = this.#nodes.map(nameOf);
     const prefix = this.#creates > 1 ? this.#prefix : null;
     const turn = await persistently(zk, contest.path, limit, () => awaitTurn(zk, contest, prefix, own, limit));
     if (turn === "taken") throw new Taken();
@@ -232,7 +235,8 @@ class Contender {
   }
 
   async #confirm(limit: Limit): Promise<ContenderEvent> {
-    const [zk, { path }] = [this.#zk, this.#contest];
+    const zk = this.#zk;
+    const { path } = this.#contest;
     const answered = confirmSession(zk);
     const stay = this.#chart.matches("held") ? leaveSilentServers(zk) : null;
     const sentMs = await limit.race(answered, path).finally(stay);

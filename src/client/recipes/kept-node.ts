@@ -67,7 +67,8 @@ class Keeper {
   }
 
   async begin(call: Limit): Promise<void> {
-    const [zk, path] = [this.#zk, this.#path];
+    const zk = this.#zk;
+    const path = this.#path;
     let owner = await this.#claim(call);
     if (owner === null) return;
     const patience = new Limit(zk, { timeoutMs: 2 * zk.sessionTimeoutMs, retry: true }, call);
@@ -84,7 +85,8 @@ class Keeper {
   }
 
   keep(): KeptNode {
-    const [zk, path] = [this.#zk, this.#path];
+    const zk = this.#zk;
+    const path = this.#path;
     const limit = workLimit(zk);
     const lost = new AbortController();
     const changes = new Changes(zk, path, limit);
@@ -131,11 +133,14 @@ class Keeper {
 
   /** Makes the node this session's, with the present data. @returns the owner of another node in its place, or null */
   #claim(limit: Limit): Promise<bigint | null> {
-    const [zk, path, acl] = [this.#zk, this.#path, this.#acl];
+    const zk = this.#zk;
+    const path = this.#path;
+    const acl = this.#acl;
     return persistently(zk, path, limit, async (operations) => {
       for (;;) {
         const stat = await operations.exists(path);
-        const [data, session] = [this.#data, zk.sessionId];
+        const data = this.#data;
+        const session = zk.sessionId;
         if (session === 0n) continue;
         if (stat !== null && stat.ephemeralOwner !== session) {
           if (!this.#sessions.has(stat.ephemeralOwner)) return stat.ephemeralOwner;

@@ -43,7 +43,8 @@ const ensembleOf = (t: Parameters<typeof TestEnsemble.for>[0]) => TestEnsemble.f
 describe("locks", () => {
   test("a holder that is cut off stops by its own clock, before the next one gets a larger fence", async (t) => {
     const ensemble = await ensembleOf(t);
-    const [one, two] = [ensemble.connect(), ensemble.connect()];
+    const one = ensemble.connect();
+    const two = ensemble.connect();
     const held = await acquireLock(one, "/locks/a");
     const next = acquireLock(two, "/locks/a");
     await ensemble.advance("1 min");
@@ -58,7 +59,8 @@ describe("locks", () => {
 
   test("a holder keeps the lock through a short outage, and loses it with its node", async (t) => {
     const ensemble = await ensembleOf(t);
-    const [zk, operator] = [ensemble.connect(), ensemble.connect()];
+    const zk = ensemble.connect();
+    const operator = ensemble.connect();
     const lease = await acquireLock(zk, "/lock");
     const dropped = ensemble.drop(zk);
     // Before the client can reconnect, which it may do at once.
@@ -80,7 +82,8 @@ describe("locks", () => {
 
   test("withLock reports a loss, and tryLock does not wait", async (t) => {
     const ensemble = await ensembleOf(t);
-    const [one, two] = [ensemble.connect(), ensemble.connect()];
+    const one = ensemble.connect();
+    const two = ensemble.connect();
     expect(await withLock(one, "/lock", () => tryLock(two, "/lock"))).toBeNull();
     await expect(withLock(one, "/lock", () => ensemble.expire(one))).rejects.toBeInstanceOf(LeaseLost);
     await expect(withLock(one, "/lock", () => Promise.reject(new Error("own")))).rejects.toThrow("own");
@@ -117,7 +120,8 @@ describe("locks", () => {
 
   test("a waiter behind a node that it may not read is woken, even beside a cache of the lock", async (t) => {
     const ensemble = await TestEnsemble.for(t);
-    const [holder, waiter] = [ensemble.connect(), ensemble.connect()];
+    const holder = ensemble.connect();
+    const waiter = ensemble.connect();
     await Promise.all([holder.addAuth("digest", "ann:x"), ensurePath(holder, "/lock")]);
     const lease = await acquireLock(holder, "/lock", { acl: CREATOR_ALL_ACL });
     await TreeCache.of(waiter, "/lock");
@@ -129,7 +133,8 @@ describe("locks", () => {
 
   test("if the connection is lost while a lock is requested, there is only one place in the queue", async (t) => {
     const ensemble = await ensembleOf(t);
-    const [one, two] = [ensemble.connect(), ensemble.connect()];
+    const one = ensemble.connect();
+    const two = ensemble.connect();
     await Promise.all([one.connected(), two.connected()]);
     const asked = acquireLock(one, "/locks/a");
     for (let i = 0; i < 3; i++) await ensemble.drop(one).catch(() => {});
@@ -154,7 +159,8 @@ describe("locks", () => {
 
   test("a client that gives up leaves the queue, and several locks are acquired together or not at all", async (t) => {
     const ensemble = await ensembleOf(t);
-    const [one, two] = [ensemble.connect(), ensemble.connect()];
+    const one = ensemble.connect();
+    const two = ensemble.connect();
     const held = await acquireLock(one, "/locks/b");
     const impatient = acquireLocks(two, ["/locks/b", "/locks/a"], { timeoutMs: 5000 }).catch((error) => error);
     expect(await settled(ensemble, impatient)).toBe("waits");
@@ -188,7 +194,8 @@ describe("locks", () => {
 
 test("when a leader's process dies, the next candidate leads", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [one, two] = [ensemble.connect(), ensemble.connect()];
+  const one = ensemble.connect();
+  const two = ensemble.connect();
   await lead(one, "/leader", "one");
   const candidacy = lead(two, "/leader", "two");
   expect(String(await currentLeader(two, "/leader"))).toBe("one");
@@ -199,7 +206,9 @@ test("when a leader's process dies, the next candidate leads", async (t) => {
 
 test("barriers block clients until all have arrived, and until all have finished", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [one, two, three] = [ensemble.connect(), ensemble.connect(), ensemble.connect()];
+  const one = ensemble.connect();
+  const two = ensemble.connect();
+  const three = ensemble.connect();
   await closeBarrier(one, "/gate");
   const passing = passBarrier(two, "/gate");
   expect(await settled(ensemble, passing)).toBe("waits");
@@ -228,7 +237,8 @@ test("concurrent increments of a counter are all counted", async (t) => {
 
 test("each item of a queue is taken by one client, in order", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [one, two] = [ensemble.connect(), ensemble.connect()];
+  const one = ensemble.connect();
+  const two = ensemble.connect();
   const waiting = [dequeue(one, "/q"), dequeue(two, "/q")];
   expect(await settled(ensemble, waiting[0] as Promise<unknown>)).toBe("waits");
   for (const item of ["a", "b", "c"]) await enqueue(one, "/q", item);
@@ -238,7 +248,8 @@ test("each item of a queue is taken by one client, in order", async (t) => {
 
 test("a cache is up to date again after a lost connection", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/t/a": "1", "/t/b": "1" } });
-  const [zk, other] = [ensemble.connect(), ensemble.connect()];
+  const zk = ensemble.connect();
+  const other = ensemble.connect();
   const cache = await TreeCache.of(zk, "/t");
   const changes = cache.changes();
   expect([...cache.entries()].map(([path]) => path).sort()).toEqual(["/t", "/t/a", "/t/b"]);
@@ -259,7 +270,8 @@ test("a cache is up to date again after a lost connection", async (t) => {
 
 test("a node is followed through creation, change and deletion", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [zk, other] = [ensemble.connect(), ensemble.connect()];
+  const zk = ensemble.connect();
+  const other = ensemble.connect();
   const states = followNode(zk, "/config");
   const next = async () => {
     const { value } = await states.next();
@@ -277,7 +289,8 @@ test("a node is followed through creation, change and deletion", async (t) => {
 
 test("services can be found, are registered again after a deletion and in a new session, and end with their client", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [server, client] = [ensemble.connect(), ensemble.connect()];
+  const server = ensemble.connect();
+  const client = ensemble.connect();
   const web = await registerService(server, "/services", { name: "web", address: "10.0.0.1", port: 80 });
   const found = followServices(client, "/services", "web");
   expect((await found.next()).value).toMatchObject([{ id: web.instance.id, port: 80, serviceType: "DYNAMIC" }]);
@@ -295,7 +308,8 @@ test("services can be found, are registered again after a deletion and in a new 
 
 test("a group's members are those whose sessions live", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [one, two] = [ensemble.connect(), ensemble.connect()];
+  const one = ensemble.connect();
+  const two = ensemble.connect();
   await joinGroup(one, "/group", "one", "1");
   const second = await joinGroup(two, "/group", "two", "2");
   expect(new Map(await groupMembers(one, "/group"))).toEqual(
@@ -310,7 +324,8 @@ test("a group's members are those whose sessions live", async (t) => {
 
 test("a member waits for the node of a crashed predecessor, and never takes the name of a living one", async (t) => {
   const ensemble = await ensembleOf(t);
-  const [one, two] = [ensemble.connect(), ensemble.connect()];
+  const one = ensemble.connect();
+  const two = ensemble.connect();
   await joinGroup(one, "/group", "name", "one");
   await expect(joinGroup(two, "/group", "name", "two")).rejects.toThrow(
     "/group/name exists and belongs to the session",
@@ -326,7 +341,8 @@ test("a member waits for the node of a crashed predecessor, and never takes the 
 test("300 members that join one by one cost a follower little more than 300 requests", async (t) => {
   const ensemble = await TestEnsemble.for(t);
   let requests = 0;
-  const [zk, members] = [ensemble.connect({ observer: { requested: () => requests++ } }), ensemble.connect()];
+  const zk = ensemble.connect({ observer: { requested: () => requests++ } });
+  const members = ensemble.connect();
   const groups = followGroup(zk, "/group");
   await groups.next();
   for (let count = 1; count <= 300; count++) {
@@ -356,10 +372,12 @@ test("a loop that begins while another on its path ends stays current, and all e
 test("without a connection, every call ends on time, and none has an effect later", async (t) => {
   const ensemble = await ensembleOf(t);
   const zk = ensemble.connect();
-  const [lease, member] = [await acquireLock(zk, "/held"), await joinGroup(zk, "/joined", "a")];
+  const lease = await acquireLock(zk, "/held");
+  const member = await joinGroup(zk, "/joined", "a");
   ensemble.isolate(zk);
   await ensemble.drop(zk);
-  const [before, limits] = [ensemble.nowMs, { timeoutMs: 2500 }];
+  const before = ensemble.nowMs;
+  const limits = { timeoutMs: 2500 };
   await Promise.all([lease.release(), member.release()]);
   const outcomes = await Promise.allSettled([
     ...[acquireLock, acquireReadLock, tryLock, closeBarrier, openBarrier, passBarrier].map((it) =>

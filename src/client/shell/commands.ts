@@ -92,7 +92,9 @@ const create: Command = {
 };
 
 function createOptions(args: Arguments): CreateOptions {
-  const [ephemeral, sequential, container] = [args.has("e"), args.has("s"), args.has("c")];
+  const ephemeral = args.has("e");
+  const sequential = args.has("s");
+  const container = args.has("c");
   if (container && (ephemeral || sequential)) {
     throw new CliError("-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.");
   }

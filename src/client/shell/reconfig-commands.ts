@@ -62,7 +62,8 @@ function changeOf(args: Arguments, usage: string): ReconfigOptions {
     throw new CliError("Can't use -file and -members together (conflicting non-incremental modes)");
   }
   const list = (name: string) => args.value(name)?.toLowerCase().split(",");
-  const [joining, leaving] = [list("add"), list("remove")];
+  const joining = list("add");
+  const leaving = list("remove");
   const members = args.has("file") ? membersOf(args.value("file") as string) : list("members");
   return {
     ...(joining === undefined ? {} : { joining }),

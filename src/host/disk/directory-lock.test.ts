@@ -14,7 +14,8 @@ const warnings: string[] = [];
 const options = { purpose: "/etc/zoo.cfg", patienceMs: 0, warn: (sentence: string) => void warnings.push(sentence) };
 
 test("a locked directory is refused with the name of its holder until it is released", async () => {
-  const [data, log] = [temporaryDirectory(), temporaryDirectory()];
+  const data = temporaryDirectory();
+  const log = temporaryDirectory();
   const release = await lockDirectories([data, log], options);
   await expect(lockDirectories([temporaryDirectory(), log], options)).rejects.toThrow(
     new RegExp(

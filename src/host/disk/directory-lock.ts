@@ -150,7 +150,8 @@ function isWritable(fd: number): boolean {
 }
 
 function isSameFile(a: number, b: number): boolean {
-  const [one, other] = [fstatSync(a), fstatSync(b)];
+  const one = fstatSync(a);
+  const other = fstatSync(b);
   return one.ino === other.ino && one.dev === other.dev;
 }
 

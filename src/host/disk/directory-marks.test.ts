@@ -14,7 +14,8 @@ async function used() {
   const shell = (command: string) => execaSync(command, { shell: true, cwd: root });
   /** @returns the warnings, or the refusal */
   const start = async (data: string, log: string): Promise<string> => {
-    const [dataDir, dataLogDir] = [join(root, data), join(root, log)];
+    const dataDir = join(root, data);
+    const dataLogDir = join(root, log);
     const told: string[] = [];
     const tell = ({ message }: { message: string }): void => void told.push(message);
     prepareDirectories({ dataDir, dataLogDir });

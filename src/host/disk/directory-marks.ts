@@ -67,7 +67,8 @@ function areLogsLeftBehind({ snap, log }: DiskDirs): boolean {
 }
 
 async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
-  const [data, log] = [join(dirs.snap, DATA), join(dirs.log, LOG)];
+  const data = join(dirs.snap, DATA);
+  const log = join(dirs.log, LOG);
   const known = markIn(data);
   if (known === null) warnWithoutLog(dirs, report);
   else if (dirs.snap === dirs.log && known.starts > 0 && markIn(log)?.id === known.id) return;
@@ -87,7 +88,8 @@ async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
 
 /** @param advice a sentence for the operator. @throws StartError if the log directory belongs to other snapshots */
 export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
-  const [data, log] = [join(dirs.snap, DATA), join(dirs.log, LOG)];
+  const data = join(dirs.snap, DATA);
+  const log = join(dirs.log, LOG);
   const problem = mismatch(dirs, markIn(data), markIn(log));
   if (problem === null) return;
   if (problem === NO_LOG && areLogsLeftBehind(dirs))

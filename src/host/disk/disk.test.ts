@@ -68,7 +68,8 @@ test("reads return the right bytes at any offset up to the end of the file", asy
   await perform(list("log"));
   const content = Array.from({ length: 5000 }, (_, i) => `${i},`).join("");
   await perform(write("f", 0, content));
-  const [from, window] = [77, 8192];
+  const from = 77;
+  const window = 8192;
   const seen: Buffer[] = [];
   for (let at = from; ; at += window) {
     const [answer] = await perform(read("f", at, window));

@@ -157,7 +157,8 @@ test("a client that does not complete its request is disconnected", async () => 
 
 test("an endless answer does not block the event loop, whether it is read or not", async () => {
   const { port, url } = await opened();
-  const [reader, idler] = [await connected(port), await connected(port)];
+  const reader = await connected(port);
+  const idler = await connected(port);
   for (const socket of [reader, idler]) socket.write("GET /endless HTTP/1.1\r\nhost: x\r\n\r\n");
   let bytes = 0;
   reader.on("data", (chunk) => {

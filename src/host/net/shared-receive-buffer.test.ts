@@ -112,14 +112,16 @@ describe.each([
 });
 
 test("all sockets receive into the same memory", async () => {
-  const [one, other] = [await pair(), await pair()];
+  const one = await pair();
+  const other = await pair();
   for (const { client } of [one, other]) client.write("some words");
   await until(() => total(one.chunks) === 10 && total(other.chunks) === 10);
   expect(one.lent[0]?.buffer).toBe(other.lent[0]?.buffer);
 });
 
 test("with Node's normal sockets, each read has its own memory", async () => {
-  const [one, other] = [await pair(true), await pair(true)];
+  const one = await pair(true);
+  const other = await pair(true);
   for (const { client } of [one, other]) client.write("some words");
   await until(() => total(one.chunks) === 10 && total(other.chunks) === 10);
   expect(one.lent[0]?.buffer).not.toBe(other.lent[0]?.buffer);

@@ -90,7 +90,8 @@ test.skipIf(!openssl || !javaCompiler)(
   { timeout: 30_000 },
   () => {
     const directory = temporaryDirectory();
-    const [own, trusted] = [new Authority(directory, "own"), new Authority(directory, "trusted")];
+    const own = new Authority(directory, "own");
+    const trusted = new Authority(directory, "trusted");
     own.issue("server", "/CN=server");
     const store = own.keyStore("server");
     execaSync("keytool", [

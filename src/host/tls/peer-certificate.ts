@@ -9,7 +9,9 @@ import { DerTag, derChild, derChildren, oidText, readDer } from "../../server/au
 /** Extended key usages (RFC 5280, 4.2.1.12). */
 const USAGES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
 const EXTENSIONS_TAG = 0xa3;
-const [BASIC_CONSTRAINTS, KEY_USAGE, NETSCAPE_TYPE] = ["2.5.29.19", "2.5.29.15", "2.16.840.1.113730.1.1"];
+const BASIC_CONSTRAINTS = "2.5.29.19";
+const KEY_USAGE = "2.5.29.15";
+const NETSCAPE_TYPE = "2.16.840.1.113730.1.1";
 const NAME_CONSTRAINTS = "2.5.29.30";
 const KEY_CERT_SIGN = 0x04;
 /** What `openssl x509 -addreject anyExtendedKeyUsage` appends to a certificate. */

@@ -30,7 +30,8 @@ test.skipIf(!openssl)(
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
     const dial = () => connect((server.address() as AddressInfo).port, "127.0.0.1");
-    const [silent, plain] = [dial(), dial()];
+    const silent = dial();
+    const plain = dial();
     plain.write("hello");
     await once(silent.resume(), "close");
     expect(reports.map(({ message }) => message)).toContain(

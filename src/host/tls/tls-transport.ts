@@ -110,7 +110,8 @@ export class TlsTransport implements Transport {
     socket.once("secureConnect", async () => {
       const refusal = refusalOf(socket, context.options, "server");
       if (refusal !== null) return void socket.destroy(new Error(`its certificate is refused: ${refusal}`));
-      const [certificate, address] = [socket.getPeerCertificate(), socket.remoteAddress ?? ""];
+      const certificate = socket.getPeerCertificate();
+      const address = socket.remoteAddress ?? "";
       const misfit = settings.hostnameVerification ? certificateFits(certificate, [address, host]) : undefined;
       const mayAsk = settings.allowReverseDnsLookup && isIP(host) !== 0;
       if (misfit !== undefined && !(mayAsk && (await fitsNameOf(address, certificate, []))))

@@ -97,37 +97,121 @@ const multiplyAndAddPairs = vector(0xba);
 /** The sum of a local's four integers. */
 const across = (local: number): number[] => [
   ...[0, 1, 2, 3].flatMap((lane) => [...get(local), ...vector(0x1b), lane]),
-  ...[I32_ADD, I32_ADD, I32_ADD],
+  I32_ADD,
+  I32_ADD,
+  I32_ADD,
 ];
 
 function body(): number[] {
   const zero = constants(new Array<number>(16).fill(0));
   return [
-    ...[...get(ADLER), ...int(0xffff), I32_AND, ...set(A)],
-    ...[...get(ADLER), ...int(16), I32_SHR_U, ...set(B)],
-    ...[0x02, NO_VALUE], // block
-    ...[0x03, NO_VALUE], // loop: a chunk
-    ...[...get(AT), ...get(LENGTH), I32_GE_U, 0x0d, 1], // leave the block
-    ...[...get(AT), ...int(CHUNK_BYTES), I32_ADD, ...get(LENGTH)],
-    ...[...get(AT), ...int(CHUNK_BYTES), I32_ADD, ...get(LENGTH), I32_LT_U, SELECT, ...set(END)],
+    ...get(ADLER),
+    ...int(0xffff),
+    I32_AND,
+    ...set(A),
+    ...get(ADLER),
+    ...int(16),
+    I32_SHR_U,
+    ...set(B),
+    0x02,
+    NO_VALUE, // block
+    0x03,
+    NO_VALUE, // loop: a chunk
+    ...get(AT),
+    ...get(LENGTH),
+    I32_GE_U,
+    0x0d,
+    1, // leave the block
+    ...get(AT),
+    ...int(CHUNK_BYTES),
+    I32_ADD,
+    ...get(LENGTH),
+    ...get(AT),
+    ...int(CHUNK_BYTES),
+    I32_ADD,
+    ...get(LENGTH),
+    I32_LT_U,
+    SELECT,
+    ...set(END),
     // `a` before the chunk counts once for each byte of the chunk.
-    ...[...get(B), ...get(END), ...get(AT), I32_SUB, ...get(A), I32_MUL, I32_ADD, ...set(B)],
-    ...[...zero, ...set(SUM), ...zero, ...set(BEFORE), ...zero, ...set(WEIGHTED)],
-    ...[0x03, NO_VALUE], // loop: 16 bytes
-    ...[...get(AT), ...loadVector, ...set(BYTES)],
-    ...[...get(BEFORE), ...get(SUM), ...add, ...set(BEFORE)],
-    ...[...get(SUM), ...get(BYTES), ...addPairsOfBytes, ...addPairsOfShorts, ...add, ...set(SUM)],
-    ...[...get(WEIGHTED), ...get(BYTES), ...lowBytes, ...shorts(16), ...multiplyAndAddPairs, ...add],
-    ...[...get(BYTES), ...highBytes, ...shorts(8), ...multiplyAndAddPairs, ...add, ...set(WEIGHTED)],
-    ...[...get(AT), ...int(16), I32_ADD, ...set(AT)],
-    ...[...get(AT), ...get(END), I32_LT_U, 0x0d, 0], // the next 16
+    ...get(B),
+    ...get(END),
+    ...get(AT),
+    I32_SUB,
+    ...get(A),
+    I32_MUL,
+    I32_ADD,
+    ...set(B),
+    ...zero,
+    ...set(SUM),
+    ...zero,
+    ...set(BEFORE),
+    ...zero,
+    ...set(WEIGHTED),
+    0x03,
+    NO_VALUE, // loop: 16 bytes
+    ...get(AT),
+    ...loadVector,
+    ...set(BYTES),
+    ...get(BEFORE),
+    ...get(SUM),
+    ...add,
+    ...set(BEFORE),
+    ...get(SUM),
+    ...get(BYTES),
+    ...addPairsOfBytes,
+    ...addPairsOfShorts,
+    ...add,
+    ...set(SUM),
+    ...get(WEIGHTED),
+    ...get(BYTES),
+    ...lowBytes,
+    ...shorts(16),
+    ...multiplyAndAddPairs,
+    ...add,
+    ...get(BYTES),
+    ...highBytes,
+    ...shorts(8),
+    ...multiplyAndAddPairs,
+    ...add,
+    ...set(WEIGHTED),
+    ...get(AT),
+    ...int(16),
+    I32_ADD,
+    ...set(AT),
+    ...get(AT),
+    ...get(END),
+    I32_LT_U,
+    0x0d,
+    0, // the next 16
     END_OF_BLOCK,
-    ...[...get(BEFORE), ...int(4), ...shiftLeft, ...get(WEIGHTED), ...add, ...set(WEIGHTED)],
-    ...[...get(B), ...across(WEIGHTED), I32_ADD, ...int(MODULUS), I32_REM_U, ...set(B)],
-    ...[...get(A), ...across(SUM), I32_ADD, ...int(MODULUS), I32_REM_U, ...set(A)],
-    ...[0x0c, 0], // the next chunk
-    ...[END_OF_BLOCK, END_OF_BLOCK],
-    ...[...get(B), ...int(16), I32_SHL, ...get(A), I32_OR],
+    ...get(BEFORE),
+    ...int(4),
+    ...shiftLeft,
+    ...get(WEIGHTED),
+    ...add,
+    ...set(WEIGHTED),
+    ...get(B),
+    ...across(WEIGHTED),
+    I32_ADD,
+    ...int(MODULUS),
+    I32_REM_U,
+    ...set(B),
+    ...get(A),
+    ...across(SUM),
+    I32_ADD,
+    ...int(MODULUS),
+    I32_REM_U,
+    ...set(A),
+    0x0c,
+    0, // the next chunk
+    END_OF_BLOCK,
+    END_OF_BLOCK,
+    ...get(B),
+    ...int(16),
+    I32_SHL,
+    ...get(A),
+    I32_OR,
     END_OF_BLOCK,
   ];
 }
@@ -138,7 +222,14 @@ function module(): Uint8Array {
   const text = (name: string): number[] => [name.length, ...Buffer.from(name)];
   const section = (id: number, content: readonly number[]): number[] => [id, ...unsigned(content.length), ...content];
   return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0], // "\0asm", version 1
+    0x00,
+    0x61,
+    0x73,
+    0x6d,
+    1,
+    0,
+    0,
+    0, // "\0asm", version 1
     ...section(1, [1, 0x60, 2, I32, I32, 1, I32]), // a type of function
     ...section(3, [1, 0]), // a function of this type
     ...section(5, [1, 1, 1, 1]), // a memory of one page of 64 KB

@@ -232,7 +232,10 @@ export class Recovery {
     const upTo = config.appliesOnlyCommitted && limit === null ? mark.zxid : null;
     let txns = 0;
     const { lastZxid, cuts, beyond, torn } = yield* new LogReplay({
-      ...{ disk, database, report, limit },
+      disk,
+      database,
+      report,
+      limit,
       logs: this.#logs,
       mark: mark.zxid,
       unusable: this.#snapshots.filter(({ zxid }) => zxid > database.lastProcessedZxid),

@@ -144,7 +144,10 @@ export class Storage {
     this.#epochs = new EpochFiles(this.disk, (failure) => this.#fail(failure));
     this.#schedule = new SnapshotSchedule(config, environment, database, this.#log);
     this.#scrubber = new Scrubber({
-      ...{ database, environment, report, counters },
+      database,
+      environment,
+      report,
+      counters,
       disk: this.disk,
       log: this.#log,
       verifyEpochs: (listed) => this.#epochs.verify(listed, (file) => this.#epochRestored(file)),
@@ -489,9 +492,14 @@ export class Storage {
     const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
     const sinceMs = environment.monotonicMs();
     this.#committed = NO_ZXID;
-    let [txns, bytes] = [0, 0];
+    let txns = 0;
+    let bytes = 0;
     const options: RecoveryOptions = {
-      ...{ database, config, environment, report, stepped },
+      database,
+      config,
+      environment,
+      report,
+      stepped,
       disk: this.disk,
       epochs: this.#epochs,
       mark: this.#mark,
@@ -514,7 +522,10 @@ export class Storage {
         this.#send({ type: "RECOVERY_ENDED", damage });
         this.#fact({
           type: "RECOVERED",
-          ...{ lastZxid, currentEpoch, acceptedEpoch, truncatedTo: truncateTo },
+          lastZxid,
+          currentEpoch,
+          acceptedEpoch,
+          truncatedTo: truncateTo,
           ...(damage === null ? {} : { damaged: true }),
           ...(note === null ? {} : { note }),
           ...(commits === null ? {} : { commits }),
@@ -570,7 +581,11 @@ export class Storage {
       else pacing?.timers.set("snapshot", pauseMs, resume);
     };
     const job = writeSnapshot({
-      ...{ disk: this.disk, database, content, environment, compression: config.compression },
+      disk: this.disk,
+      database,
+      content,
+      environment,
+      compression: config.compression,
       // The leader waits for it, and only for initLimit.
       isUrgent: reason === "sync",
       // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.

@@ -37,7 +37,8 @@ describe("a path is looked up", () => {
   });
 
   test("byte by byte, because different paths can have the same CRC", () => {
-    const [first, second] = ["/plumless", "/buckeroo"];
+    const first = "/plumless";
+    const second = "/buckeroo";
     expect(pathCrc(first)).toBe(pathCrc(second));
     const { database, tree, txns } = fresh();
     database.apply(txns.create(first));

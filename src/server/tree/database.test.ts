@@ -146,7 +146,8 @@ describe("a txn that is replayed over its own result", () => {
 
   test("an older zxid does not decrease lastProcessedZxid", () => {
     const { database, txns } = fresh();
-    const [older, newer] = [txns.create("/a"), txns.create("/b")];
+    const older = txns.create("/a");
+    const newer = txns.create("/b");
     database.apply(newer);
     database.apply(older);
     expect(database.lastProcessedZxid).toBe(newer.zxid);

@@ -61,7 +61,8 @@ class Ensemble {
 test("a wrong tree and its copies never outvote a right one", () => {
   let verdicts = 0;
   for (let seed = 1; seed <= 20_000; seed++) {
-    const [random, ensemble] = [new Random(seed), new Ensemble()];
+    const random = new Random(seed);
+    const ensemble = new Ensemble();
     const faultAt = random.below(6);
     for (let step = 0; step < 14; step++) {
       if (step === faultAt) random.pick(ensemble.servers).tree = 1;

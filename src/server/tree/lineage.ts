@@ -30,7 +30,8 @@ export class Lineage {
   inherit(epochEnds: Buffer, zxid: Zxid): void {
     const zxidAt = (at: number) => Number(epochEnds.readBigInt64BE(at)) as Zxid;
     for (let at = 0; at + EPOCH_BYTES <= epochEnds.length; at += EPOCH_BYTES) {
-      const [after, first] = [zxidAt(at), zxidAt(at + 8)];
+      const after = zxidAt(at);
+      const first = zxidAt(at + 8);
       if (after < first && first <= zxid) this.epochBegins(after, first);
     }
   }

@@ -295,7 +295,8 @@ export class FakeDisk {
   /** Each sector is as it was after any one of the unsynced changes, or before them all. */
   #withSomeSectors({ durable, changes }: FakeFile): PagedBytes {
     const lostShare = this.#random.chance(0.5) ? 0.5 : 0.1;
-    let [stored, cached] = [durable, durable];
+    let stored = durable;
+    let cached = durable;
     for (const made of changes) {
       cached = applied(cached, made);
       if (made.type === "resize") stored = applied(stored, made);

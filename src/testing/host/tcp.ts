@@ -257,8 +257,12 @@ class Socket implements Stream {
     this.#queuedBytes += bytes;
     if (Buffer.isBuffer(segment))
       this.#medium.observed?.({
-        ...{ from: this.#connection.peerOf(this).host, to: this.host, port: this.#connection.path.port },
-        ...{ bytes: segment, sentMs: clock.nowMs, arrivesMs: this.#lastDueMs },
+        from: this.#connection.peerOf(this).host,
+        to: this.host,
+        port: this.#connection.path.port,
+        bytes: segment,
+        sentMs: clock.nowMs,
+        arrivesMs: this.#lastDueMs,
       });
     this.isEnding = segment === FIN || typeof segment === "string";
     // A write that waits for room fails, so even an owner that reads nothing learns of the end.

@@ -30,7 +30,8 @@ export function Logs({ world }: { readonly world: LabWorld }) {
             const zxid = shown[column];
             const state = zxid === undefined ? null : log.stateOf(zxid);
             if (zxid === undefined || state === null) return <td />;
-            const [epoch, counter] = [epochOf(zxid), counterOf(zxid)];
+            const epoch = epochOf(zxid);
+            const counter = counterOf(zxid);
             return (
               <td class={`${state} epoch-${epoch % 2}`} title={`epoch ${epoch}, txn ${counter}: ${MEANINGS[state]}`}>
                 {epoch}.{counter}

@@ -10,7 +10,10 @@ interface LoadPlotProps {
 }
 
 /** The area within the axes, and the space around it, in px. */
-const [WIDTH, HEIGHT, LEFT, TOP] = [270, 64, 62, 10];
+const WIDTH = 270;
+const HEIGHT = 64;
+const LEFT = 62;
+const TOP = 10;
 
 export function LoadPlot({ name, unit, source, of }: LoadPlotProps) {
   const { moments, silence } = source;

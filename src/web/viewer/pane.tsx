@@ -79,7 +79,8 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
   const surface = () => select(svg.current as SVGSVGElement);
   /** A chart that is longer than the room keeps the line that is at its top. */
   const show = (scaleOf: typeof scaleToFit): void => {
-    const [scale, before] = [scaleOf(layout, room), zoomTransform(svg.current!)];
+    const scale = scaleOf(layout, room);
+    const before = zoomTransform(svg.current!);
     const spare = room.height - scale * layout.height;
     const y = spare >= 0 ? spare / 2 : Math.max(spare, Math.min(0, (before.y / before.k) * scale));
     zoomer.transform(surface(), zoomIdentity.translate((room.width - scale * layout.width) / 2, y).scale(scale));

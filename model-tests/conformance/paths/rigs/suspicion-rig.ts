@@ -12,7 +12,11 @@ const LONGEST_DELAY_BEATS = 60;
 
 const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   LEADER_SUSPECTED: ["none", "with us", "without us"].map((quorum) => ({
-    ...{ leader: 3, failing: "no quorum", isEstablished: true, quorum, heard: [1, 3] },
+    leader: 3,
+    failing: "no quorum",
+    isEstablished: true,
+    quorum,
+    heard: [1, 3],
   })),
   CANDIDATE_FOUND: [2, 3].map((leader) => ({ vote: { leader, zxid: 5, peerEpoch: 1, electionEpoch: 0 } })),
   LEADER_CLAIMED: [{ leader: 3 }],

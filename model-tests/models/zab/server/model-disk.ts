@@ -226,7 +226,8 @@ export class ModelDisk {
           return chart.send({ type: "SNAPSHOT_LOADED" });
         case "recovery.startEmpty":
           emptyAt = effect.zxid;
-          [tree, replayed] = [[], []];
+          tree = [];
+          replayed = [];
           return;
         case "recovery.createSnapshot":
           this.#set({ snapshots: [[]] });

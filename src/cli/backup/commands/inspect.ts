@@ -130,9 +130,13 @@ function whoAndWhenText({ zxid, time, sessionId, cxid }: Txn): string {
 
 function tellNodes({ tree }: Database, print: Print): void {
   for (const node of nodesBelow(tree, tree.root)) {
-    const [path, data, version] = [tree.path(node), tree.data(node), tree.version(node)];
-    const [kind, acl] = [tree.ephemeralKind(node), aclText(tree.acl(node))];
-    const [mzxid, mtime] = [formatZxid(tree.mzxid(node) as Zxid), iso(tree.mtime(node))];
+    const path = tree.path(node);
+    const data = tree.data(node);
+    const version = tree.version(node);
+    const kind = tree.ephemeralKind(node);
+    const acl = aclText(tree.acl(node));
+    const mzxid = formatZxid(tree.mzxid(node) as Zxid);
+    const mtime = iso(tree.mtime(node));
     const owner = kind === "ephemeral" ? formatSessionId(tree.ephemeralOwner(node) as SessionId) : null;
     const special = kind === "persistent" ? "" : `  ${kind}${owner === null ? "" : ` of session ${owner}`}`;
     print(

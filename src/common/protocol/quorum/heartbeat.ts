@@ -47,12 +47,19 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
 
 /** Reads what follows the mark. Later versions may add fields. @throws JuteError */
 export function readHeartbeat(reader: JuteReader): Heartbeat {
-  const [beatMs, bits, disk] = [reader.int(), reader.int(), DISKS[reader.int()]];
+  const beatMs = reader.int();
+  const bits = reader.int();
+  const disk = DISKS[reader.int()];
   if (disk === undefined || beatMs < 1)
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
-  const [leader, currentEpoch, zxid] = [reader.long() as ServerId, reader.long() as Epoch, reader.long() as Zxid];
-  const [acceptedEpoch, since] = [reader.long() as Epoch, reader.long() as Zxid];
-  const [agreed, differed, digest] = [reader.long() as Zxid, reader.long() as Zxid, reader.int64()];
+  const leader = reader.long() as ServerId;
+  const currentEpoch = reader.long() as Epoch;
+  const zxid = reader.long() as Zxid;
+  const acceptedEpoch = reader.long() as Epoch;
+  const since = reader.long() as Zxid;
+  const agreed = reader.long() as Zxid;
+  const differed = reader.long() as Zxid;
+  const digest = reader.int64();
   const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
   return {
     isLooking: has("isLooking"),

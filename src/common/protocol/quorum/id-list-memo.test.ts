@@ -31,7 +31,8 @@ test("truncated, negative and long lists are not cached", () => {
 test("the last list of thousands of ids is decoded once", () => {
   const memo = new IdListMemo();
   const ids = (name: string) => encoded(...Array.from({ length: 5000 }, (_, i) => ["digest", `${name}${i}`]).flat());
-  const [a, b] = [ids("a"), ids("b")];
+  const a = ids("a");
+  const b = ids("b");
   const first = memo.find(a, 0, a.length);
   expect(first?.list).toHaveLength(5000);
   expect(first?.bytes).toBe(a.length);

@@ -127,7 +127,9 @@ test("packet types have names", () => {
 
 test("LearnerInfo has three lengths, depending on the learner's version", () => {
   const read = (hex: string) => LearnerInfo.read(new JuteReader(Buffer.from(hex, "hex")));
-  const [sid, protocol, config] = ["0000000000000003", "00010000", "0000000100000004"];
+  const sid = "0000000000000003";
+  const protocol = "00010000";
+  const config = "0000000100000004";
   expect(read(sid!)).toEqual({ serverid: 3, protocolVersion: null, configVersion: null });
   expect(read(`${sid}${protocol}`)).toEqual({
     serverid: 3,

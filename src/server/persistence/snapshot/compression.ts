@@ -41,7 +41,8 @@ const EMPTY_LAST_BLOCK = Buffer.from("0300", "hex");
 export type Compressor = (pieces: Buffer[], isLast: boolean) => Job<Buffer[]>;
 
 export function compressor(method: SnapshotCompression, deflate: (bytes: Buffer) => Job<Buffer>): Compressor {
-  let [size, sum] = [0, 0];
+  let size = 0;
+  let sum = 0;
   return function* (pieces, isLast) {
     if (method === "none") return pieces;
     const plain = Buffer.concat(pieces);

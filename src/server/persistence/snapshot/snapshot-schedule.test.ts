@@ -44,7 +44,8 @@ test("the voters that write slices in the same second leave a quorum undisturbed
 });
 
 test("a snapshot is due after few txns if they have many operations", () => {
-  const [database, log] = [new Database(), { txns: 0, bytes: 0 }];
+  const database = new Database();
+  const log = { txns: 0, bytes: 0 };
   const environment = { wallMs: () => 0, monotonicMs: () => 0, random: () => 0 };
   const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, database, log);
   const txns = Array(10_000).fill({ type: OpCode.check, path: "/", version: -1 });

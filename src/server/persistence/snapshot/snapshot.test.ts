@@ -220,7 +220,8 @@ describe("after a leader's SNAP", () => {
     ["snappy", "keeps up"],
     ["none", "stalls"],
   ] as const)("a large tree is serialised again only if the disk stalls: %s, %s", ([compression, disk]) => {
-    const [leader, server] = [StorageHarness.fresh(), StorageHarness.fresh({ compression })];
+    const leader = StorageHarness.fresh();
+    const server = StorageHarness.fresh({ compression });
     const zxid = (disk === "stalls" ? 80 : 5) as Zxid;
     for (let at = 1; at <= zxid; at++) leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
     const source = new TreeSnapshotter(leader.database);
@@ -394,10 +395,8 @@ describe("formats", () => {
       server.takeSnapshot();
       return server;
     });
-    const [small, plain] = [
-      servers[0]!.disk.files("snap").get(name)!,
-      servers[1]!.disk.files("snap").get("snapshot.12c")!,
-    ];
+    const small = servers[0]!.disk.files("snap").get(name)!;
+    const plain = servers[1]!.disk.files("snap").get("snapshot.12c")!;
     expect(small.length).toBeLessThan(plain.length / 4);
     if (compression === "gzip") expect(gunzipSync(small).equals(plain)).toBe(true);
     const again = servers[0]!.restarted();

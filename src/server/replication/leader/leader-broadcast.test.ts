@@ -50,7 +50,8 @@ test("a proposal is sent to learners before it is passed to the leader's own dis
 
 test("a learner that already has a proposal receives only its commit", () => {
   const leader = leading();
-  const [successor, other] = [leader.link(2), leader.link(3)];
+  const successor = leader.link(2);
+  const other = leader.link(3);
   for (const link of [successor, other]) leader.broadcast.forward(link);
   const zxid = leader.propose(successor);
   expect(leader.out()).toEqual(["3 PROPOSAL 1", "log 1"]);
@@ -185,7 +186,8 @@ test("a standalone server continues in the next epoch instead", () => {
 
 test("uncommitted txns are returned in order when the role ends", () => {
   const leader = leading();
-  const [first, second] = [leader.propose(), leader.propose()];
+  const first = leader.propose();
+  const second = leader.propose();
   expect(leader.broadcast.takeUncommitted().map(({ zxid }) => zxid)).toEqual([first, second]);
   expect(leader.broadcast.outstandingCount).toBe(0);
 });

@@ -110,7 +110,8 @@ describe("if clients must log in", () => {
 
   test("credentials are accepted even if the server does not read other requests", () => {
     const server = new StandaloneServer({ saslUsers, enforcedAuthSchemes: ["sasl"], requestThrottleMaxRequests: 1 });
-    const [writer, client] = [server.connect(), server.connect()];
+    const writer = server.connect();
+    const client = server.connect();
     logIn(writer);
     server.immediate = false;
     writer.ask(...op.create("/a"));

@@ -60,7 +60,8 @@ test("short multiReads with long answers are not all answered in one turn", () =
 
 test("a client that is reading a list of 17 MB stays connected if an event follows, or if a write preceded it", () => {
   const server = withLongChildren(17);
-  const [watcher, writer] = [server.connect(), server.connect()];
+  const watcher = server.connect();
+  const writer = server.connect();
   watcher.one(...op.getChildren("/a", true));
   server.immediate = false;
   writer.ask(...op.create("/a/new"));

@@ -62,7 +62,8 @@ test("a few events for a client that does not read do not keep the memory of man
 
 test("a multi stops causing events at the limit of memory; a client with few events gets them", () => {
   const server = new StandaloneServer({ clientMemoryBytes: 2 ** 20 });
-  const [writer, modest] = [server.connect(), server.connect()];
+  const writer = server.connect();
+  const modest = server.connect();
   writer.one(...op.create(PATH));
   modest.one(...op.exists("/last", true));
   const watchers = Array.from({ length: 20 }, () => server.connect());
@@ -76,7 +77,8 @@ test("a multi stops causing events at the limit of memory; a client with few eve
 
 test("thousands of watches of a client that left are removed over several turns, and cause no events meanwhile", () => {
   const server = new StandaloneServer();
-  const [writer, watcher] = [server.connect(), server.connect()];
+  const writer = server.connect();
+  const watcher = server.connect();
   const { watches } = server.service;
   watcher.ask(
     ...op.setWatches(

@@ -34,7 +34,8 @@ test("requests in one chunk get the same answers as single ones", () => {
     fc.property(fc.array(asked, { minLength: 1, maxLength: 250 }), fc.nat(200), (requests, cut) => {
       const frames = requests.map(([type, write]) => request(xid++, type, write));
       const bytes = Buffer.concat(frames);
-      const [a, b] = [ahead.connect(), single.connect()];
+      const a = ahead.connect();
+      const b = single.connect();
       a.send(bytes.subarray(0, cut)).send(bytes.subarray(cut));
       for (const frame of frames) b.send(frame);
       expect(a.replies().map(({ xid, err, body }) => [xid, err, body.toString("hex")])).toEqual(

@@ -22,7 +22,8 @@ function withEphemerals(count: number): {
   witness: StandaloneClient;
 } {
   const server = new StandaloneServer();
-  const [greedy, witness] = [server.connect(), server.connect()];
+  const greedy = server.connect();
+  const witness = server.connect();
   const ops = Array.from({ length: count }, (_, i) => op.create(`/e${i}`, { flags: 1 }));
   expect(greedy.one(...op.multi(ops)).err).toBe(ErrorCode.OK);
   return { server, greedy, witness };
@@ -103,7 +104,8 @@ describe("limits of time:", () => {
 
   test("while another client waits for single answers, many reads are answered in portions of a tenth of a millisecond", () => {
     const server = new StandaloneServer();
-    const [client, other] = [server.connect(), server.connect()];
+    const client = server.connect();
+    const other = server.connect();
     client.one(...op.create("/a"));
     for (let read = 0; read < 2; read++) other.one(...op.getData("/a"));
     flood(client, 1000, op.getData("/a"));
@@ -199,7 +201,8 @@ describe("limits of time:", () => {
 
   test("a client has hundreds of writes under way only while no other client waits for single answers", () => {
     const server = new StandaloneServer();
-    const [client, other] = [server.connect(), server.connect()];
+    const client = server.connect();
+    const other = server.connect();
     client.one(...op.create("/a"));
     for (let turn = 0; turn < 100; turn++) server.endTurn();
     server.immediate = false;
@@ -221,7 +224,8 @@ describe("limits of time:", () => {
 
   test("the next costly write is not prepared in the turn in which one was applied", () => {
     const server = new StandaloneServer();
-    const [client, witness] = [server.connect(), server.connect()];
+    const client = server.connect();
+    const witness = server.connect();
     client.one(...op.create("/a"));
     server.immediate = false;
     flood(client, 3, op.multi(Array.from({ length: 3000 }, () => op.check("/a"))));
@@ -241,7 +245,8 @@ describe("limits of time:", () => {
 
   test("a client that streams writes to a very long path does not keep the costly write of another waiting", () => {
     const server = new StandaloneServer();
-    const [streamer, other] = [server.connect(), server.connect()];
+    const streamer = server.connect();
+    const other = server.connect();
     const path = `/${"x".repeat(17_000)}`;
     streamer.one(...op.create(path));
     other.one(...op.create("/a"));
@@ -307,7 +312,8 @@ describe("limits of time:", () => {
 
   test("costly requests are answered even if nothing else causes a turn", () => {
     const server = new StandaloneServer();
-    const [first, second] = [server.connect(), server.connect()];
+    const first = server.connect();
+    const second = server.connect();
     const costly = op.setWatches(server.zxid, [`/${"x".repeat(200_000)}`], [], []);
     const effects: Effects = [];
     server.service.data(first.socket, request(1, ...costly), effects);
@@ -326,7 +332,8 @@ describe("limits of time:", () => {
   test("a long setWatches continues over many turns, also after a write, and reports changes made in the meantime", () => {
     for (const behindWrite of [false, true]) {
       const server = new StandaloneServer();
-      const [client, other] = [server.connect(), server.connect()];
+      const client = server.connect();
+      const other = server.connect();
       const paths = Array.from({ length: 40_000 }, (_, i) => `/w${i}`);
       other.one(...op.create("/w39999"));
       const since = server.zxid;
@@ -415,7 +422,8 @@ describe("limits of memory:", () => {
 
   test("single events for a client that does not read are counted with their whole memory", () => {
     const server = new StandaloneServer();
-    const [writer, watcher] = [server.connect(), server.connect()];
+    const writer = server.connect();
+    const watcher = server.connect();
     writer.one(...op.create("/a"));
     watcher.one(...op.addWatch("/a", AddWatchMode.persistent));
     for (let i = 0; i < 1000; i++) writer.one(...op.setData("/a", "x"));
@@ -434,7 +442,8 @@ describe("limits of memory:", () => {
     for (let i = 0; i < 3; i++) client.ask(...op.setData("/a", Buffer.alloc(MIB - 1000)));
     expect(server.service.memory.now().totalBytes - before).toBeGreaterThan(2.9 * MIB);
     const checks = op.multi(Array.from({ length: 20_000 }, () => op.check("/a")));
-    const [first, second] = [server.connect(), server.connect()];
+    const first = server.connect();
+    const second = server.connect();
     first.ask(...checks);
     second.ask(...checks);
     expect(second.paused).toBe(true);
@@ -443,7 +452,8 @@ describe("limits of memory:", () => {
 
   test("a connection without a session can send only a few bytes and is closed after ten seconds", () => {
     const server = new StandaloneServer();
-    const [long, slow] = [server.accept(), server.accept()];
+    const long = server.accept();
+    const slow = server.accept();
     long.send(Buffer.from("000fffff", "hex"));
     expect(long.closed).toBe(true);
     slow.send(Buffer.from("0000002d", "hex"));
@@ -465,7 +475,8 @@ describe("limits of memory:", () => {
 
 test("setWatches does not reveal nodes that the client may not read", () => {
   const server = new StandaloneServer();
-  const [owner, other] = [server.connect(), server.connect()];
+  const owner = server.connect();
+  const other = server.connect();
   owner.one(...op.auth("digest", "owner:x"));
   owner.one(...op.create("/secret", { acl: [{ perms: 31, scheme: "auth", id: "" }] }));
   const replies = other.ask(...op.setWatches(0, ["/secret", "/gone"], ["/secret"], ["/secret"]));

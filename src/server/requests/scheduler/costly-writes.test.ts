@@ -10,7 +10,8 @@ const STATS = "/zookeeper/quota/a/zookeeper_stats";
 
 test("a session whose ephemeral paths have reached the limit gets no more until it deletes some; others do", () => {
   const server = new StandaloneServer({ maxEphemeralBytes: 1024 });
-  const [client, other] = [server.connect(), server.connect()];
+  const client = server.connect();
+  const other = server.connect();
   const path = (i: number): string => `/${i}`.padEnd(512, "x");
   const errors = [0, 1, 2].map((i) => client.one(...op.create(path(i), EPHEMERAL)).err);
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.BADARGUMENTS]);
@@ -24,7 +25,8 @@ test("a session whose ephemeral paths have reached the limit gets no more until 
 
 test("the end of a session considers pending changes of its nodes, but not those of a failed multi", () => {
   const server = new StandaloneServer();
-  const [client, other] = [server.connect(), server.connect()];
+  const client = server.connect();
+  const other = server.connect();
   for (const path of ["/changed", "/taken", "/same"]) client.one(...op.create(path, EPHEMERAL));
   server.immediate = false;
   other.ask(...op.multi([op.setData("/changed", "x"), op.remove("/taken"), op.create("/taken", EPHEMERAL)]));
@@ -37,7 +39,8 @@ test("the end of a session considers pending changes of its nodes, but not those
 
 test("new quotas are counted one at a time, and one multi cannot have a tree counted a thousand times", () => {
   const server = new StandaloneServer();
-  const [client, other] = [server.connect(), server.connect()];
+  const client = server.connect();
+  const other = server.connect();
   client.one(...op.create("/zookeeper/quota/a"));
   server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
   const changes = (count: number) => Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();

@@ -21,7 +21,8 @@ function takeBytes(client: RawClient): number {
 
 test("the server stops reading from a client that does not read its answers, until it does", () => {
   const server = new StandaloneServer();
-  const [slow, other] = [server.connect(), server.connect()];
+  const slow = server.connect();
+  const other = server.connect();
   slow.one(...op.create("/big", { data: Buffer.alloc(100 * KB) }));
   flood(slow, 200, op.getData("/big"));
   for (let turn = 0; turn < 10; turn++) server.endTurn();
@@ -59,7 +60,8 @@ test("the estimated answers of reads that wait for a write count before they are
 
 test("above the limit of pending requests, connections with pending requests are not read, others are", () => {
   const server = new StandaloneServer({ globalOutstandingLimit: 10 });
-  const [busy, quiet] = [server.connect(), server.connect()];
+  const busy = server.connect();
+  const quiet = server.connect();
   busy.one(...op.create("/n"));
   server.immediate = false;
   flood(busy, 30, op.setData("/n", ""));
@@ -98,7 +100,8 @@ test("paused writers fill the limit of pending requests over several turns, so t
 
 test("a client that does not read its watch events is disconnected when they exceed the limit", () => {
   const server = new StandaloneServer();
-  const [slow, writer] = [server.connect(), server.connect()];
+  const slow = server.connect();
+  const writer = server.connect();
   const name = "n".repeat(200 * KB);
   for (const client of [slow, writer]) client.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
   let changes = 0;
@@ -137,7 +140,8 @@ test.each([
   ["too short for a header", "0000000701020304050607"],
 ])("a frame length that is %s closes the connection after earlier answers were sent", (_what, hex) => {
   const server = new StandaloneServer();
-  const [client, other] = [server.connect(), server.connect()];
+  const client = server.connect();
+  const other = server.connect();
   client.send(Buffer.from(hex, "hex"));
   expect(client.closed).toBe(true);
   expect(server.counters.malformedRequests).toBe(1);
@@ -156,7 +160,8 @@ test("a frame of exactly jute.maxbuffer bytes is accepted", () => {
 });
 
 test("a thousand idle connections have no output buffers", () => {
-  const [lend, giveBack] = [vi.spyOn(Outbox.prototype, "lend"), vi.spyOn(Outbox.prototype, "giveBack")];
+  const lend = vi.spyOn(Outbox.prototype, "lend");
+  const giveBack = vi.spyOn(Outbox.prototype, "giveBack");
   onTestFinished(() => void vi.restoreAllMocks());
   const server = new StandaloneServer();
   const clients = Array.from({ length: 1000 }, () => server.connect());
@@ -169,7 +174,8 @@ test("a thousand idle connections have no output buffers", () => {
 
 test("a connection without a session is closed after ten seconds; one with a session is not", () => {
   const server = new StandaloneServer();
-  const [mute, client] = [server.accept(), server.connect()];
+  const mute = server.accept();
+  const client = server.connect();
   for (let seconds = 0; seconds < 10; seconds++) {
     server.pass(1000);
     client.one(...op.ping);

@@ -10,7 +10,9 @@ import { ConnectionThrottle } from "../connection/connection-throttle.ts";
 
 test("maxCnxns: further connections are closed at once, until another one ends", () => {
   const server = new StandaloneServer({ maxCnxns: 2 });
-  const [first, second, third] = [server.connect(), server.connect(), server.accept()];
+  const first = server.connect();
+  const second = server.connect();
+  const third = server.accept();
   expect([first.closed, second.closed, third.closed]).toEqual([false, false, true]);
   expect(server.counters.connectionsRejected).toBe(1);
   expect(first.one(...op.ping).err).toBe(0);
@@ -107,7 +109,9 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
 
 test("largeRequestThreshold, largeRequestMaxBytes: large requests together take no more memory than allowed", () => {
   const server = new StandaloneServer({ largeRequestThresholdBytes: 1000, largeRequestMaxBytes: 10_000 });
-  const [first, second, third] = [server.connect(), server.connect(), server.connect()];
+  const first = server.connect();
+  const second = server.connect();
+  const third = server.connect();
   const large = request(1, ...op.create("/a", { data: Buffer.alloc(6000) }));
   first.send(large.subarray(0, 100));
   second.send(large.subarray(0, 100));

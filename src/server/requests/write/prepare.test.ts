@@ -370,7 +370,8 @@ test.each([
 ])("txns are the same to the byte, with the right digest, whenever earlier ones are applied%s", (_, enforceQuota) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const [eager, lazy] = [new StandaloneServer({ enforceQuota }), new StandaloneServer({ enforceQuota })];
+      const eager = new StandaloneServer({ enforceQuota });
+      const lazy = new StandaloneServer({ enforceQuota });
       if (enforceQuota)
         for (const server of [eager, lazy]) for (const request of QUOTA) server.connect().one(...request);
       const servers = [eager, lazy];

@@ -141,7 +141,9 @@ test("checks see txns that are prepared but not applied yet", () => {
 test("identities of the connection: digest users, expanded `auth`, unrestricted super user", () => {
   const superDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
   const server = new StandaloneServer({ superDigest });
-  const [alice, bob, root] = [server.connect(), server.connect(), server.connect()];
+  const alice = server.connect();
+  const bob = server.connect();
+  const root = server.connect();
   const ok = { zxid: 0, err: ErrorCode.OK, xid: -4 };
   expect(alice.one(...op.auth("digest", "alice:secret"), -4)).toMatchObject(ok);
   expect(bob.one(...op.auth("digest", "bob:secret"), -4)).toMatchObject(ok);

@@ -17,7 +17,8 @@ test.each([
 ])("a $name behaves like a Map", ({ create, prefix, numRuns }) => {
   fc.assert(
     fc.property(steps, (steps) => {
-      const [tested, map] = [create(), new Map<string, number>()];
+      const tested = create();
+      const map = new Map<string, number>();
       for (const [at, { key, sets, probe }] of steps.entries()) {
         if (sets) for (const each of [tested, map]) each.set(prefix + key, at);
         else expect(tested.delete(prefix + key)).toBe(map.delete(prefix + key));

@@ -20,7 +20,8 @@ function storeWith(...names: readonly string[]): {
 
 test("a long path is found again, and others of the same length are not mistaken for it", () => {
   const { find } = storeWith(`${LONG}a`, `${LONG}b`);
-  const [a, b] = [find(`${LONG}a`), find(`${LONG}b`)];
+  const a = find(`${LONG}a`);
+  const b = find(`${LONG}b`);
   expect(a).not.toBe(b);
   expect([find(`${LONG}b`), find(`${LONG}b`), find(`${LONG}a`), find(`${LONG}c`)]).toEqual([b, b, a, NO_NODE]);
 });

@@ -319,7 +319,8 @@ export class ZnodeStore extends ZnodeRecords {
     this.#index.reserve(this.#count);
     for (; this.#appended > 0; this.#appended--) {
       const node = (ROOT + this.#count - this.#appended) as Znode;
-      const [slash, end] = [this.cellOffset(node) - 1, this.dataOffset(node)];
+      const slash = this.cellOffset(node) - 1;
+      const end = this.dataOffset(node);
       if (this.#childWith(this.pathCrc(node), this.parent(node), this.cellBytes(node), slash, end) !== NO_NODE)
         return node;
       this.#addToIndex(node);

@@ -23,7 +23,8 @@ test("every record is found while the table grows and shrinks, and a path counts
   const watchers = Array.from({ length: 20 }, () => ({}));
   const expected = new Map<string, number>();
   for (let step = 0; step < 30_000; step++) {
-    const [at, path] = [random.below(watchers.length), `/${1000 + random.below(400)}`];
+    const at = random.below(watchers.length);
+    const path = `/${1000 + random.below(400)}`;
     const record = expected.get(`${at}${path}`) ?? 0;
     if (records.find(watchers[at]!, path) !== record) expect.fail(`step ${step}: ${at} ${path}`);
     if (record === 0) expected.set(`${at}${path}`, records.ensure(watchers[at]!, path));
